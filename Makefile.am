@@ -33,6 +33,7 @@ include sched/local.mk
 include agent/local.mk
 include edge/local.mk
 include daemon/local.mk
+include health/local.mk
 include master/local.mk
 include cli/local.mk
 include workers/local.mk

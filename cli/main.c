@@ -31,7 +31,7 @@
 #include "workers/order/worker.h"
 #include "daemon/client/terminal.h"
 #include "workers/volume_task/task.h"
-#include "daemon/health/process/launch.h"
+#include "health/process/launch.h"
 #include "daemon/order_launch.h"
 #include "edge/main.h"
 

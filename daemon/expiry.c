@@ -11,7 +11,7 @@
 #include "base/metrics.h"
 #include "base/os/directory.h"
 #include "base/os/system_clock.h"
-#include "daemon/health/thresholds.h"
+#include "daemon/thresholds.h"
 #include "net/tls/pki.h"
 
 #define DAY_S      (24 * 3600)

@@ -63,80 +63,6 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/data_dir.h \
 	daemon/expiry.c \
 	daemon/expiry.h \
-	daemon/health/checks.tbl \
-	daemon/health/destination.c \
-	daemon/health/destination.h \
-	daemon/health/examination.c \
-	daemon/health/examination.h \
-	daemon/health/examination_requests.c \
-	daemon/health/explain.c \
-	daemon/health/explain.h \
-	daemon/health/finding.c \
-	daemon/health/finding.h \
-	daemon/health/health.h \
-	daemon/health/judge.c \
-	daemon/health/judge.h \
-	daemon/health/judge_access.c \
-	daemon/health/judge_acme.c \
-	daemon/health/judge_addresses.c \
-	daemon/health/judge_clients.c \
-	daemon/health/judge_clocks.c \
-	daemon/health/judge_containers.c \
-	daemon/health/judge_crashes.c \
-	daemon/health/judge_destinations.c \
-	daemon/health/judge_events.c \
-	daemon/health/judge_exposure.c \
-	daemon/health/judge_extensions.c \
-	daemon/health/judge_firewall.c \
-	daemon/health/judge_firewall.h \
-	daemon/health/judge_ingresses.c \
-	daemon/health/judge_likeness.c \
-	daemon/health/judge_local.c \
-	daemon/health/judge_local.h \
-	daemon/health/judge_machines.c \
-	daemon/health/judge_masters.c \
-	daemon/health/judge_network.c \
-	daemon/health/judge_node_services.c \
-	daemon/health/judge_nodes.c \
-	daemon/health/judge_pods.c \
-	daemon/health/judge_policies.c \
-	daemon/health/judge_references.c \
-	daemon/health/judge_routing.c \
-	daemon/health/judge_scheduling.c \
-	daemon/health/judge_services.c \
-	daemon/health/judge_setup.c \
-	daemon/health/judge_sockets.c \
-	daemon/health/judge_storage_use.c \
-	daemon/health/judge_store.c \
-	daemon/health/judge_volumes.c \
-	daemon/health/judge_work.c \
-	daemon/health/judge_workloads.c \
-	daemon/health/objects.c \
-	daemon/health/plan.c \
-	daemon/health/plan.h \
-	daemon/health/plan_requests.c \
-	daemon/health/pod_paths.c \
-	daemon/health/pod_paths.h \
-	daemon/health/process/attempt.c \
-	daemon/health/process/child.c \
-	daemon/health/process/confine.c \
-	daemon/health/process/confine.h \
-	daemon/health/process/coverage.c \
-	daemon/health/process/coverage.h \
-	daemon/health/process/frame.h \
-	daemon/health/process/judgement.c \
-	daemon/health/process/judgement.h \
-	daemon/health/process/launch.c \
-	daemon/health/process/launch.h \
-	daemon/health/process/steps.c \
-	daemon/health/process/steps.h \
-	daemon/health/protocol.c \
-	daemon/health/protocol.h \
-	daemon/health/references.c \
-	daemon/health/sockets.c \
-	daemon/health/sockets.h \
-	daemon/health/thresholds.c \
-	daemon/health/thresholds.h \
 	daemon/host.c \
 	daemon/host.h \
 	daemon/identity.c \
@@ -156,12 +82,14 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/own_address.h \
 	daemon/ownership.c \
 	daemon/ownership.h \
+	daemon/thresholds.c \
+	daemon/thresholds.h \
 	daemon/version.c \
 	daemon/version.h
 $(daemon_libdaemon_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 daemon/libdaemon_a-version.$(OBJEXT): daemon/commit.h
 # Libraries to link.
-DAEMON_LIBS = daemon/libdaemon.a $(AGENT_LIBS) api/client/libclient.a $(APISERVER_LIBS) \
+DAEMON_LIBS = health/libhealth.a daemon/libdaemon.a $(AGENT_LIBS) api/client/libclient.a $(APISERVER_LIBS) \
 	api/machinery/libmachinery.a proto/libk8s.a store/libstore.a net/libnet.a proto/libproto.a \
 	base/libbase.a $(ZLIB_LIBS) $(YAML_LIBS) $(PCRE2_LIBS) $(NET_LIBS) $(RAFT_LIBS) $(SQLITE_LIBS) \
 	$(YYJSON_LIBS) $(AGENT_LDADD) -lm

@@ -10,8 +10,8 @@
 
 #include "base/os/system_clock.h"
 #include "daemon/client/terminal.h"
-#include "daemon/health/examination.h"
-#include "daemon/health/health.h"
+#include "health/examine/examination.h"
+#include "health/health.h"
 
 #define LIST_MS 15000
 #define PAGE    2000

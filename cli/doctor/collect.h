@@ -5,7 +5,7 @@
 
 #include "cli/grammar/call.h"
 #include "daemon/client/masters.h"
-#include "daemon/health/process/judgement.h"
+#include "health/process/judgement.h"
 
 /*
  * What does not answer is a fact, and no error. The result is in the arena of the call. After an

@@ -6,7 +6,7 @@
 #include "cli/doctor/space.h"
 #include "cli/output/listing.h"
 #include "daemon/client/terminal.h"
-#include "daemon/health/health.h"
+#include "health/health.h"
 
 #define PER_SUBJECT_MAX 10
 #define EFFECTS_MAX     10

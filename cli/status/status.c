@@ -15,7 +15,7 @@
 #include "daemon/client/terminal.h"
 #include "cli/settings/settings.h"
 #include "cli/output/listing.h"
-#include "daemon/health/health.h"
+#include "health/health.h"
 
 #define WATCH_MS         1000
 #define VERDICT_ROWS_MAX 5

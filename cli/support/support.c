@@ -11,7 +11,7 @@
 #include "cli/doctor/collect.h"
 #include "cli/grammar/grammar.h"
 #include "daemon/client/terminal.h"
-#include "daemon/health/health.h"
+#include "health/health.h"
 #include "daemon/version.h"
 #include "workers/diagnosis/allowed.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: what the controller remembers and reports. The status is one ConfigMap with a record for each
- * name, which daemon/health/judge_acme.c reads too. No object of a team has any of it, so to delete
+ * name, which health/ingress/judge_acme.c reads too. No object of a team has any of it, so to delete
  * and create such objects shortens no wait. [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"

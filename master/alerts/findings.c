@@ -5,7 +5,7 @@
  */
 #include "master/alerts/findings.h"
 
-#include "daemon/health/process/coverage.h"
+#include "health/process/coverage.h"
 #include "master/alerts/step.h"
 
 /* The detail of a workload may be its own output: the end of its log, or what a probe has printed. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns the findings of daemon/health into those of step.h. Pure. */
+/* Turns the findings of health into those of step.h. Pure. */
 #ifndef MASTER_ALERTS_FINDINGS_H
 #define MASTER_ALERTS_FINDINGS_H
 
 #include "api/server/settings/alerts.h"
-#include "daemon/health/finding.h"
+#include "health/finding.h"
 
 /*
  * Those with an alert that this master sends, or else the leader.

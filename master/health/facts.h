@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The facts for daemon/health/health.h, from this master's memory. Nothing here writes, or asks another
+ * The facts for health/health.h, from this master's memory. Nothing here writes, or asks another
  * machine. Any thread with RCU.
  */
 #ifndef MASTER_HEALTH_FACTS_H
 #define MASTER_HEALTH_FACTS_H
 
-#include "daemon/health/process/judgement.h"
+#include "health/process/judgement.h"
 #include "master/certificates.h"
 
 struct health_sources {

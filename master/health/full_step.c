@@ -6,7 +6,7 @@
  */
 #include "master/health/full_step.h"
 
-#include "daemon/health/process/coverage.h"
+#include "health/process/coverage.h"
 
 /* The key of each finding -> its position, or -1 if several have that key. */
 static struct value index_keys(struct arena *a, const struct findings *list)

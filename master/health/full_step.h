@@ -6,7 +6,7 @@
 #ifndef MASTER_HEALTH_FULL_STEP_H
 #define MASTER_HEALTH_FULL_STEP_H
 
-#include "daemon/health/finding.h"
+#include "health/finding.h"
 
 #define FULL_INTERVALS       3 /* It is repeated after so many intervals of the probes. */
 #define FULL_KEPT_OF_A_CHECK 200

@@ -3,7 +3,7 @@
 #include "master/health/metric.h"
 
 #include "base/metrics.h"
-#include "daemon/health/process/coverage.h"
+#include "health/process/coverage.h"
 
 /* As in the text format of Prometheus. */
 static void write_label(const char *text, struct buf *out)

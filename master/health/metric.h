@@ -3,7 +3,7 @@
 #ifndef MASTER_HEALTH_METRIC_H
 #define MASTER_HEALTH_METRIC_H
 
-#include "daemon/health/finding.h"
+#include "health/finding.h"
 
 #define HEALTH_SERIES_OF_A_CHECK 50 /* Further findings are only counted. */
 

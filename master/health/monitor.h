@@ -6,7 +6,7 @@
 #ifndef MASTER_HEALTH_MONITOR_H
 #define MASTER_HEALTH_MONITOR_H
 
-#include "daemon/health/finding.h"
+#include "health/finding.h"
 #include "master/health/facts.h"
 
 struct health_monitor;

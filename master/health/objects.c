@@ -14,8 +14,8 @@
 #include "api/server/verbs/prefix_state.h"
 #include "base/array.h"
 #include "daemon/client/terminal.h"
-#include "daemon/health/health.h"
-#include "daemon/health/thresholds.h"
+#include "health/health.h"
+#include "daemon/thresholds.h"
 #include "master/health/facts.h"
 
 #define LIST_BYTES_MAX  ((size_t)16 << 20) /* As stored, of a list without namespaces. */

@@ -17,7 +17,7 @@
 #include "base/os/file.h"
 #include "daemon/address/rewrite.h"
 #include "daemon/config/config_file.h"
-#include "daemon/health/process/launch.h"
+#include "health/process/launch.h"
 #include "daemon/host.h"
 #include "daemon/identity.h"
 #include "daemon/order_launch.h"

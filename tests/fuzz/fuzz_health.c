@@ -3,13 +3,13 @@
  * findings that the process for health checks returns. */
 #include "api/machinery/codec/json.h"
 #include "daemon/client/terminal.h"
-#include "daemon/health/destination.h"
-#include "daemon/health/explain.h"
-#include "daemon/health/finding.h"
-#include "daemon/health/process/coverage.h"
-#include "daemon/health/process/steps.h"
-#include "daemon/health/protocol.h"
-#include "daemon/health/sockets.h"
+#include "health/network/destination.h"
+#include "health/explain.h"
+#include "health/finding.h"
+#include "health/process/coverage.h"
+#include "health/process/steps.h"
+#include "health/examine/protocol.h"
+#include "health/examine/sockets.h"
 #include "tests/fuzz/fuzz.h"
 
 static void read_findings(struct arena *a, struct bytes json)

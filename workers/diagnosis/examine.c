@@ -22,7 +22,7 @@
 #include "daemon/client/request.h"
 #include "daemon/client/terminal.h"
 #include "daemon/config/config_file.h"
-#include "daemon/health/explain.h"
+#include "health/explain.h"
 #include "daemon/host.h"
 #include "master/manifests/manifest.h"
 #include "net/tls/tls.h"

@@ -9,7 +9,7 @@
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "daemon/config/config.h"
-#include "daemon/health/sockets.h"
+#include "health/examine/sockets.h"
 #include "workers/diagnosis/examine.h"
 
 #define SCAN_MS       2000

@@ -23,7 +23,7 @@
 #include "workers/diagnosis/examine.h"
 #include "daemon/client/terminal.h"
 #include "daemon/config/config.h"
-#include "daemon/health/protocol.h"
+#include "health/examine/protocol.h"
 #include "net/link/netlink.h"
 
 #define WITHIN_MS  5000 /* The cluster DNS asks its third server after 4 s. */

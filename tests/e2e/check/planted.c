@@ -14,7 +14,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/table/table_rows.h"
 #include "ctrl/gc/decide.h"
-#include "daemon/health/judge.h"
+#include "health/judge.h"
 #include "sched/sched_impl.h"
 #include "tests/e2e/check/planted.h"
 

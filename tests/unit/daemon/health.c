@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The judges of masters, machines and the network. health_objects.c has those of objects. */
 #include "api/server/settings/alerts.h"
-#include "daemon/health/judge.h"
-#include "daemon/health/protocol.h"
+#include "health/judge.h"
+#include "health/examine/protocol.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 

@@ -2,7 +2,7 @@
 /* Findings from the status of the controller of ACME. */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
-#include "daemon/health/health.h"
+#include "health/health.h"
 #include "tests/lib/test.h"
 
 #define NAME(rest) "names: {a.test: {" rest "}}"

@@ -4,8 +4,8 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
-#include "daemon/health/health.h"
-#include "daemon/health/plan.h"
+#include "health/health.h"
+#include "health/examine/plan.h"
 #include "tests/lib/test.h"
 
 struct value health_case_parse(struct arena *a, const char *members)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Causes that are traced through several objects, each beside similar states that must stay silent. */
 #include "api/machinery/codec/json.h"
-#include "daemon/health/health.h"
-#include "daemon/health/sockets.h"
+#include "health/health.h"
+#include "health/examine/sockets.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An agent that crashes repeatedly, from its records to the finding. */
 #include "api/machinery/tripod/agent_crashes.h"
-#include "daemon/health/health.h"
+#include "health/health.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 

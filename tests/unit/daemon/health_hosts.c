@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Mistakes of machines and their surroundings, each beside similar states that must stay silent. */
-#include "daemon/health/explain.h"
-#include "daemon/health/plan.h"
+#include "health/explain.h"
+#include "health/examine/plan.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The judges of pods, workloads, volumes, Services, Ingresses and webhooks. */
 #include "api/machinery/codec/json.h"
-#include "daemon/health/judge.h"
+#include "health/judge.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 

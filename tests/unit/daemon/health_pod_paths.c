@@ -2,7 +2,7 @@
 /* The pod network of the nodes a and b, which have no probe pod. */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
-#include "daemon/health/pod_paths.h"
+#include "health/network/pod_paths.h"
 #include "tests/lib/test.h"
 
 #define POD(address)                                                                               \

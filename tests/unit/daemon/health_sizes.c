@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Masters judge what any user may store, so the cost must not be the product of two sizes. */
-#include "daemon/health/judge.h"
-#include "daemon/health/process/coverage.h"
-#include "daemon/health/process/steps.h"
+#include "health/judge.h"
+#include "health/process/coverage.h"
+#include "health/process/steps.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 

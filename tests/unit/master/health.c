@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a master makes of findings: the choice of pods, the schedule of probes, alerts and the metric. */
 #include "api/machinery/codec/json.h"
-#include "daemon/health/process/steps.h"
+#include "health/process/steps.h"
 #include "master/alerts/findings.h"
 #include "master/health/facts.h"
 #include "master/health/full_step.h"

@@ -7,7 +7,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/input/time_window.h"
 #include "api/server/orders/orders.h"
-#include "daemon/health/finding.h"
+#include "health/finding.h"
 #include "master/rollout/examiner.h"
 #include "master/rollout/formats.h"
 #include "master/rollout/readiness.h"

@@ -4,7 +4,7 @@
 #define WORKERS_DIAGNOSIS_MACHINE_TESTS_H
 
 #include "daemon/config/config.h"
-#include "daemon/health/thresholds.h"
+#include "daemon/thresholds.h"
 
 #define CHECK_FINDINGS_MAX 128
 

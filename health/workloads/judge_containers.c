@@ -1,0 +1,477 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings from the status of a container: it has no image, does not start, or keeps ending. The
+ * cause comes from messages, the exit status and, if it was read, the log. [fields: unchecked]
+ */
+#include "health/judge.h"
+
+#define MINUTE_MS      INT64_C(60000)
+#define RECENT_MS      (10 * MINUTE_MS)
+#define SHORT_RUN_MS   (60 * MINUTE_MS)
+#define LINE_MAX_BYTES 300
+
+static const char *find_last_words(struct arena *a, const struct value *log)
+{
+	scoped_arena scratch = { 0 };
+	char *rest = value_cstr(&scratch, log);
+	const char *last = "", *telling = NULL;
+
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		if (line[0] != '\0')
+			last = line;
+		if (explain_message(MESSAGE_OF_PROGRAM, line).text != NULL)
+			telling = line;
+	}
+	return finding_cut_quote(a, BYTES_STR(telling != NULL ? telling : last), LINE_MAX_BYTES);
+}
+
+/* All pods of a controller share one log, which is searched once. */
+void judge_index_logs(struct judge *j)
+{
+	const struct value *logs = value_get(j->facts, "logs");
+
+	for (size_t i = 0; i < value_member_count(logs); i++) {
+		const struct member *m = value_member_at(logs, i);
+
+		value_set_key(j->a, &j->last_words, member_key(m),
+			      value_str(find_last_words(j->a, &m->value)));
+	}
+}
+
+const char *judge_last_words(const struct judge *j, const struct value *pod)
+{
+	return value_get_cstr(j->a, &j->last_words, health_name_log(j->a, pod));
+}
+
+static const struct value *find_spec(const struct value *pod, const struct value *c)
+{
+	VALUE_FOR(spec, value_path(pod, "spec.containers"))
+		if (value_same_text(spec, c, "name"))
+			return spec;
+	VALUE_FOR(spec, value_path(pod, "spec.initContainers"))
+		if (value_same_text(spec, c, "name"))
+			return spec;
+	return NULL;
+}
+
+/* ---- images ---- */
+
+static struct explanation explain_pull_secrets(const struct judge *j, const struct value *pod)
+{
+	VALUE_FOR(item, value_path(pod, "spec.imagePullSecrets")) {
+		const char *name = arena_printf(j->a, "%s/%s", metadata_namespace(j->a, pod),
+						judge_text(j, item, "name"));
+		const struct value *secret = value_get(value_get(j->facts, "secrets"), name);
+
+		if (value_true(value_get(secret, "missing")))
+			return (struct explanation){
+				arena_printf(j->a, "its imagePullSecret %s does not exist%s", name,
+					     judge_mention_like(j, "Secret",
+								metadata_namespace(j->a, pod),
+								judge_text(j, item, "name"))),
+				"create it in the pod's namespace"
+			};
+		if (secret != NULL && strstr(judge_text(j, secret, "type"), "docker") == NULL)
+			return (struct explanation){
+				arena_printf(j->a, "its imagePullSecret %s has the wrong type",
+					     name),
+				"create it with 'kubectl create secret docker-registry'"
+			};
+	}
+	return (struct explanation){ NULL, NULL };
+}
+
+/* `registry`: the first part of the image's name. Docker Hub has several names, and is left out. */
+static struct explanation explain_login(const struct judge *j, const struct value *pod,
+					const char *registry, struct explanation why)
+{
+	const struct value *secrets = value_path(pod, "spec.imagePullSecrets");
+
+	if (value_empty(secrets))
+		return EXPLAINED(j, why.advice, "%s; the pod has no imagePullSecrets", why.text);
+	if (strpbrk(registry, ".:") == NULL || strstr(registry, "docker.io") != NULL)
+		return why;
+	VALUE_FOR(item, secrets) {
+		const char *name = arena_printf(j->a, "%s/%s", metadata_namespace(j->a, pod),
+						judge_text(j, item, "name"));
+		const struct value *hosts =
+			value_get(value_get(value_get(j->facts, "secrets"), name), "registries");
+
+		if (hosts == NULL || hosts->type != VALUE_LIST)
+			return why;
+		VALUE_FOR(host, hosts)
+			if (value_is(host, registry) ||
+			    memchr(value_bytes(host).data, '*', value_bytes(host).len) != NULL)
+				return EXPLAINED(
+					j, "renew that login, and check the name of the image",
+					"the registry refuses the login of the Secret %s, or has "
+					"no such repository",
+					name);
+	}
+	return EXPLAINED(j, "create the Secret with exactly that host and port as --docker-server",
+			 "its imagePullSecrets have no login for the registry %s", registry);
+}
+
+/* A name may lack "docker.io/library/" and ":latest". */
+static bool has_image(const struct value *node, const char *image)
+{
+	scoped_arena a = { 0 };
+	const char *wanted = arena_printf(&a, "/%s%s ", image,
+					  strchr(basename(image), ':') == NULL ? ":latest" : "");
+
+	VALUE_FOR(entry, value_path(node, "status.images"))
+		VALUE_FOR(name, value_get(entry, "names"))
+			if (strstr(arena_printf(&a, "/%s ", value_cstr(&a, name)), wanted) != NULL)
+				return true;
+	return false;
+}
+
+/* The name of a node that has the image, other than that of the pod; NULL: there is none. */
+static const char *find_other_holder(const struct judge *j, const struct value *pod,
+				     const char *image)
+{
+	const struct value *nodes = judge_list(j, "nodes");
+
+	for (size_t i = 0; i < value_item_count(nodes) && i < HEALTH_MACHINES_MAX; i++) {
+		const struct value *node = value_item(nodes, i);
+
+		if (has_image(node, image) &&
+		    !value_is(value_path(pod, "spec.nodeName"), metadata_name(j->a, node)))
+			return metadata_name(j->a, node);
+	}
+	return NULL;
+}
+
+/* What sets the pod's node apart from one that has got the image. */
+static struct explanation compare_nodes(const struct judge *j, const struct value *pod,
+					const char *image, struct explanation why)
+{
+	const struct value *machines = value_get(j->facts, "machines");
+	const struct value *proxy = value_get(
+		judge_find_named(machines, judge_text(j, pod, "spec.nodeName")), "usesProxy");
+	const bool is_forbidden = explain_is(why, EXPLAIN_REGISTRY_FORBIDS);
+	const char *other = NULL;
+
+	if ((is_forbidden || explain_is(why, EXPLAIN_REGISTRY_SILENT) ||
+	     explain_is(why, EXPLAIN_REGISTRY_UNKNOWN)) &&
+	    judge_may_search(j))
+		other = find_other_holder(j, pod, image);
+	if (other == NULL)
+		return why;
+	if (proxy != NULL && !value_true(proxy) &&
+	    value_true(value_get(judge_find_named(machines, other), "usesProxy")))
+		return EXPLAINED(
+			j,
+			"set HTTPS_PROXY and NO_PROXY in the agent's environment, and restart it",
+			"its node lacks the HTTP proxy that %s uses", other);
+	/* A login may have expired since the other node used it. */
+	if (is_forbidden && value_empty(value_path(pod, "spec.imagePullSecrets")))
+		return (struct explanation){
+			"the registry refuses this node (403), as it does for a blocked address",
+			"use a mirror ('registries') or another public address; if the image is "
+			"private, give this node the login of the other"
+		};
+	return why;
+}
+
+static struct finding mention_copies(const struct judge *j, const struct value *pod,
+				     const struct value *spec, struct finding f)
+{
+	const char *image = judge_text(j, spec, "image"), *other;
+	const bool pulls_always = value_is(value_get(spec, "imagePullPolicy"), "Always");
+
+	if (!judge_may_search(j))
+		return f;
+	if (has_image(judge_find(j, "nodes", "", judge_text(j, pod, "spec.nodeName")), image)) {
+		if (!pulls_always)
+			return f;
+		f.text = arena_printf(
+			j->a, "%s; its node has the image, but imagePullPolicy is Always", f.text);
+		f.advice = arena_printf(j->a, "set that to IfNotPresent, or %s", f.advice);
+		return f;
+	}
+	other = find_other_holder(j, pod, image);
+	if (other == NULL)
+		return f;
+	f.text = arena_printf(j->a, "%s; the node %s has the image, but the pod's node does not",
+			      f.text, other);
+	if (!value_is(value_get(spec, "imagePullPolicy"), "Never"))
+		f.advice = arena_printf(
+			j->a,
+			"if it was built or imported there, push it to a registry, or run 'tripod "
+			"images import' on each node%s; otherwise %s",
+			pulls_always ? " and set imagePullPolicy to IfNotPresent" : "", f.advice);
+	return f;
+}
+
+/* A mirror for the host without its port, or for another spelling of it, is silently unused. */
+static const char *advise_mirror(const struct judge *j, const char *advice, const char *message,
+				 const char *registry)
+{
+	if (strpbrk(registry, ".:") == NULL || strstr(message, "; mirror ") != NULL)
+		return advice;
+	return arena_printf(j->a,
+			    "%s; no mirror was tried: in 'registries', one would need exactly the "
+			    "name %s",
+			    advice, registry);
+}
+
+/* The image may have been meant to come from such a file. */
+static struct finding mention_archives(const struct judge *j, const struct value *pod,
+				       struct finding f)
+{
+	const struct value *machine = judge_find_named(value_get(j->facts, "machines"),
+						       judge_text(j, pod, "spec.nodeName"));
+	const struct value *files = value_get(machine, "unusedArchives");
+
+	if (value_empty(files))
+		return f;
+	f.text = arena_printf(j->a,
+			      "%s; its node also has an image archive that is for another "
+			      "architecture, damaged or misnamed",
+			      f.text);
+	f.advice = arena_printf(j->a, "if the image is in that archive, replace it; otherwise %s",
+				f.advice);
+	f.detail = arena_printf(j->a, "no image from %s; %s", health_join_names(j->a, files),
+				f.detail);
+	return f;
+}
+
+static void report_pull(struct judge *j, const struct value *pod, const struct value *c)
+{
+	const char *image = judge_text(j, c, "image"),
+		   *message = judge_text(j, c, "state.waiting.message");
+	/* The name of an image may have any of the words that are looked for. */
+	const char *quote = strstr(message, "\": ");
+	struct explanation why = explain_message(MESSAGE_OF_PULL, quote != NULL ? quote : message);
+	const struct explanation of_secrets = explain_pull_secrets(j, pod);
+	struct finding f = { CHECK_PodWithoutImage, .text = "the image cannot be pulled",
+			     .advice =
+				     "check its name, imagePullSecrets, and the node's way to the "
+				     "registry",
+			     .detail = message };
+
+	/* Pulls from one registry mostly fail for one reason. */
+	f.cause = strchr(image, '/') != NULL ? arena_strndup(j->a, image, strcspn(image, "/")) : "";
+	why = compare_nodes(j, pod, image, why);
+	if (why.advice != NULL && strstr(why.advice, "Secrets") != NULL)
+		why = of_secrets.text != NULL ? of_secrets : explain_login(j, pod, f.cause, why);
+	if (explain_is(why, EXPLAIN_REGISTRY_UNKNOWN) && strstr(f.cause, ".svc") != NULL)
+		why.text =
+			"its registry is named by a Service, and nodes do not use the cluster DNS";
+	if (explain_is(why, EXPLAIN_REGISTRY_SILENT) && strncmp(f.cause, "localhost", 9) == 0)
+		why = (struct explanation){
+			"its registry is localhost, and none answers on the pod's node",
+			"name the registry by an address that all nodes reach"
+		};
+	if (explain_is(why, EXPLAIN_REGISTRY_UNKNOWN) || explain_is(why, EXPLAIN_REGISTRY_SILENT))
+		why.advice = advise_mirror(j, why.advice, message, f.cause);
+	f = mention_copies(j, pod, find_spec(pod, c), judge_because(j, f, why));
+	judge_report_pod(j, pod, mention_archives(j, pod, f));
+}
+
+/* ---- starts ---- */
+
+struct explanation judge_explain_start(const struct judge *j, const struct value *pod,
+				       const char *message)
+{
+	struct explanation why = UNEXPLAINED;
+
+	if (strstr(message, "exec") != NULL) {
+		VALUE_FOR(c, value_path(pod, "spec.containers"))
+			if (strchr(value_cstr(j->a, value_at(value_get(c, "command"), 0)), ' ') !=
+			    NULL)
+				return (struct explanation){
+					"its command has program and arguments in one item",
+					"give each argument an item of its own, or use 'sh -c'"
+				};
+		why = judge_explain_setup(j, pod, message);
+	}
+	if (why.text == NULL && strstr(message, "not found") != NULL)
+		why = judge_explain_missing(j, pod);
+	return why.text != NULL ? why : explain_message(MESSAGE_OF_START, message);
+}
+
+/* ---- exits ---- */
+
+static const struct value *find_last_run(const struct value *c)
+{
+	const struct value *ended = value_path(c, "state.terminated");
+
+	return ended != NULL ? ended : value_path(c, "lastState.terminated");
+}
+
+/* The message of a probe that may have ended this run of a container; NULL: there is none. */
+static const char *find_fatal_probe(const struct judge *j, const struct value *pod,
+				    const struct value *run)
+{
+	const struct value *event = value_get(&j->fatal_probes, metadata_uid(j->a, pod));
+	const char *ended = judge_text(j, run, "finishedAt");
+
+	if (!judge_is_within(j, event, "lastTimestamp", RECENT_MS))
+		return NULL;
+	if (ended[0] != '\0' && strcmp(judge_text(j, event, "firstTimestamp"), ended) > 0)
+		return NULL;
+	return judge_text(j, event, "message");
+}
+
+/* For "dial tcp 10.244.0.2:3306: connect: connection refused". */
+static bool listens_by_now(const struct judge *j, const struct value *pod, const char *message)
+{
+	const char *end = strstr(message, ": connect: connection refused");
+	const char *colon = end != NULL ? memrchr(message, ':', (size_t)(end - message)) : NULL;
+
+	return colon != NULL &&
+	       judge_listens(judge_sockets(j, pod), "TCP", strtoll(colon + 1, NULL, 10));
+}
+
+static struct explanation explain_probe(const struct judge *j, const struct value *pod,
+					const char *message)
+{
+	const struct explanation why = judge_explain_probe(j, pod, message);
+	const char *text =
+		message[0] == 'S' ? "its startup probe fails" : "its liveness probe fails";
+
+	if (listens_by_now(j, pod, message))
+		return EXPLAINED(
+			j,
+			"give it more time with a startupProbe; if its first start was cut short, "
+			"check that its data is complete",
+			"%s while the program starts: the port was closed then, and is open now",
+			text);
+	if (why.text == NULL)
+		return (struct explanation){ text,
+					     "correct the probe, or give the program more time "
+					     "with a startupProbe" };
+	return (struct explanation){ arena_printf(j->a, "%s: %s", text, why.text), why.advice };
+}
+
+static struct explanation explain_memory(const struct judge *j, const struct value *spec)
+{
+	const char *limit = judge_text(j, spec, "resources.limits.memory");
+
+	if (limit[0] == '\0')
+		return (struct explanation){ "it is killed for lack of memory on its node",
+					     "give the pods there memory requests and limits" };
+	return (struct explanation){
+		arena_printf(j->a, "it is killed for lack of memory, at its limit of %s", limit),
+		"raise its memory limit"
+	};
+}
+
+static struct explanation explain_status(long long status)
+{
+	static const struct {
+		long long status;
+		struct explanation why;
+	} statuses[] = {
+		{ 0,
+		  { "its command finishes, and the pod restarts it",
+		    "give it a command that stays in the foreground, or use a Job" } },
+		{ 126, { "its command is not executable", "correct its mode or its interpreter" } },
+		{ 127, { "its command is not found", "correct the command, or the image" } },
+		{ 132,
+		  { "the node's processor lacks an instruction",
+		    "use another image, or give the virtual machine the host's type of CPU" } },
+		{ 139, { "of a segmentation fault", "try another version of the image" } },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(statuses); i++)
+		if (statuses[i].status == status)
+			return statuses[i].why;
+	return (struct explanation){ NULL, NULL };
+}
+
+struct explanation judge_explain_exit(const struct judge *j, const struct value *pod,
+				      const struct value *c, const char **ret_detail)
+{
+	const struct value *run = find_last_run(c), *event = judge_event(j, pod);
+	const long long status = judge_number(run, "exitCode");
+	/* A program that the agent stops mostly exits with 0, or 128 plus SIGKILL or SIGTERM. */
+	const bool seems_stopped = status == 0 || status == 137 || status == 143;
+	const char *probe = find_fatal_probe(j, pod, run), *message = judge_text(j, run, "message");
+	struct explanation why;
+
+	*ret_detail = message[0] != '\0' ? message : judge_last_words(j, pod);
+	if (value_is(value_get(run, "reason"), "OOMKilled"))
+		return explain_memory(j, find_spec(pod, c));
+	if (value_is(value_get(run, "reason"), "StartError"))
+		return judge_explain_start(j, pod, message);
+	if (value_is(value_get(event, "reason"), "FailedPostStartHook"))
+		return explain_message(MESSAGE_OF_START, "postStart");
+	why = judge_explain_line(j, pod, *ret_detail);
+	if (why.text == NULL)
+		why = explain_status(status);
+	if (probe == NULL || !seems_stopped)
+		return why;
+	*ret_detail = probe;
+	return explain_probe(j, pod, probe);
+}
+
+/* A container that runs is still failing until it has lasted much longer than the time before. */
+static bool is_between_crashes(const struct judge *j, const struct value *pod,
+			       const struct value *c)
+{
+	const struct value *last = value_path(c, "lastState.terminated");
+	const int64_t since_ms = judge_age_ms(j, last, "finishedAt"),
+		      lasted_ms = judge_age_ms(j, last, "startedAt") - since_ms;
+	const bool was_killed = value_is(value_get(last, "reason"), "OOMKilled") ||
+				find_fatal_probe(j, pod, last) != NULL;
+
+	if (last == NULL || since_ms < 0 || lasted_ms > SHORT_RUN_MS ||
+	    strstr(judge_text(j, last, "reason"), "Unknown") != NULL)
+		return false;
+	if (!was_killed && judge_number(c, "restartCount") <= HEALTH_RESTARTS_USUAL)
+		return false;
+	return since_ms < 2 * lasted_ms + judge_number(j->facts, "graceMs");
+}
+
+static bool keeps_ending(const struct judge *j, const struct value *pod, const struct value *c)
+{
+	const struct value *ended = value_path(c, "state.terminated");
+	const bool must_run = value_is(value_path(pod, "spec.restartPolicy"), "Always") &&
+			      !value_is(value_path(pod, "status.phase"), "Pending") &&
+			      !value_true(value_get(c, "ready"));
+
+	if (value_is(value_path(c, "state.waiting.reason"), "CrashLoopBackOff"))
+		return true;
+	if (ended == NULL)
+		return is_between_crashes(j, pod, c);
+	return judge_number(c, "restartCount") > 0 &&
+	       (must_run || judge_number(ended, "exitCode") != 0);
+}
+
+static void report_crash(struct judge *j, const struct value *pod, const struct value *c)
+{
+	struct finding f = { CHECK_PodCrashes, .advice = "read 'kubectl logs --previous'" };
+	const struct explanation why = judge_explain_exit(j, pod, c, &f.detail);
+	const bool is_once =
+		judge_number(c, "restartCount") == 1 && value_path(c, "state.running") != NULL;
+
+	f.text =
+		arena_printf(j->a, "the container %s %s with status %lld", judge_text(j, c, "name"),
+			     is_once ? "has ended once" : "ends again and again",
+			     judge_number(find_last_run(c), "exitCode"));
+	judge_report_pod(j, pod, judge_because(j, f, why));
+}
+
+bool judge_container(struct judge *j, const struct value *pod, const struct value *c)
+{
+	const char *reason = judge_text(j, c, "state.waiting.reason"),
+		   *message = judge_text(j, c, "state.waiting.message");
+	const struct finding unstarted = { CHECK_PodNotStarted,
+					   .text = "a container cannot be started",
+					   .advice = "create what is missing, or correct the pod",
+					   .detail = message };
+
+	if (strstr(reason, "Image") != NULL)
+		report_pull(j, pod, c);
+	else if (strstr(reason, "Error") != NULL)
+		judge_report_pod(j, pod,
+				 judge_because(j, unstarted, judge_explain_start(j, pod, message)));
+	else if (keeps_ending(j, pod, c))
+		report_crash(j, pod, c);
+	else
+		return false;
+	return true;
+}
