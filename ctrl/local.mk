@@ -204,47 +204,47 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/scales.h \
 	ctrl/volume/attach_detach.c \
 	ctrl/volume/attachments.h \
-	ctrl/volume/backup_check.c \
-	ctrl/volume/backup_claim.c \
-	ctrl/volume/backup_group.c \
-	ctrl/volume/backup_list.c \
-	ctrl/volume/backup_outcome.c \
-	ctrl/volume/backup_repository.c \
-	ctrl/volume/backup_take.c \
-	ctrl/volume/backups.h \
+	ctrl/volume/backup/backup_check.c \
+	ctrl/volume/backup/backup_claim.c \
+	ctrl/volume/backup/backup_group.c \
+	ctrl/volume/backup/backup_list.c \
+	ctrl/volume/backup/backup_outcome.c \
+	ctrl/volume/backup/backup_repository.c \
+	ctrl/volume/backup/backup_take.c \
+	ctrl/volume/backup/backups.h \
+	ctrl/volume/backup/retention.c \
+	ctrl/volume/backup/retention.h \
 	ctrl/volume/claim_usage.c \
-	ctrl/volume/data_source.c \
 	ctrl/volume/definitions_yaml.h \
 	ctrl/volume/ephemeral_volume.c \
-	ctrl/volume/fill.c \
-	ctrl/volume/fill.h \
-	ctrl/volume/kept.c \
-	ctrl/volume/kept.h \
-	ctrl/volume/kept_room.c \
-	ctrl/volume/local_path.c \
-	ctrl/volume/local_path.h \
-	ctrl/volume/local_path_claim.c \
-	ctrl/volume/local_path_class.c \
-	ctrl/volume/local_path_leftovers.c \
-	ctrl/volume/local_path_volume.c \
+	ctrl/volume/kept/kept.c \
+	ctrl/volume/kept/kept.h \
+	ctrl/volume/kept/kept_room.c \
+	ctrl/volume/local_path/local_path.c \
+	ctrl/volume/local_path/local_path.h \
+	ctrl/volume/local_path/local_path_claim.c \
+	ctrl/volume/local_path/local_path_class.c \
+	ctrl/volume/local_path/local_path_leftovers.c \
+	ctrl/volume/local_path/local_path_volume.c \
 	ctrl/volume/node_attachments.c \
 	ctrl/volume/provisioner.c \
 	ctrl/volume/provisioner.h \
-	ctrl/volume/replicated.h \
-	ctrl/volume/replicated_claim.c \
-	ctrl/volume/replicated_class.c \
-	ctrl/volume/replicated_decide.c \
-	ctrl/volume/replicated_decide.h \
-	ctrl/volume/replicated_pods.c \
-	ctrl/volume/replicated_volume.c \
-	ctrl/volume/retention.c \
-	ctrl/volume/retention.h \
-	ctrl/volume/snapshot_binder.c \
-	ctrl/volume/snapshot_content.c \
-	ctrl/volume/snapshot_definitions.c \
-	ctrl/volume/snapshot_protection.c \
-	ctrl/volume/snapshots.c \
-	ctrl/volume/snapshots.h \
+	ctrl/volume/replicated/replicated.h \
+	ctrl/volume/replicated/replicated_claim.c \
+	ctrl/volume/replicated/replicated_class.c \
+	ctrl/volume/replicated/replicated_decide.c \
+	ctrl/volume/replicated/replicated_decide.h \
+	ctrl/volume/replicated/replicated_pods.c \
+	ctrl/volume/replicated/replicated_volume.c \
+	ctrl/volume/snapshot/data_source.c \
+	ctrl/volume/snapshot/fill.c \
+	ctrl/volume/snapshot/fill.h \
+	ctrl/volume/snapshot/snapshot_binder.c \
+	ctrl/volume/snapshot/snapshot_content.c \
+	ctrl/volume/snapshot/snapshot_definitions.c \
+	ctrl/volume/snapshot/snapshot_protection.c \
+	ctrl/volume/snapshot/snapshots.c \
+	ctrl/volume/snapshot/snapshots.h \
 	ctrl/volume/storage_capacity.c \
 	ctrl/volume/volume_binder.c \
 	ctrl/volume/volume_expander.c \

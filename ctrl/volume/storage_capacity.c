@@ -8,7 +8,7 @@
 #include "api/machinery/tripod/replicated.h"
 #include "base/stable_hash.h"
 #include "ctrl/controllers.h"
-#include "ctrl/volume/local_path.h"
+#include "ctrl/volume/local_path/local_path.h"
 
 #define SYSTEM "kube-system"
 

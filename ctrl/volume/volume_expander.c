@@ -5,8 +5,8 @@
  */
 #include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
-#include "ctrl/volume/local_path.h"
-#include "ctrl/volume/replicated.h"
+#include "ctrl/volume/local_path/local_path.h"
+#include "ctrl/volume/replicated/replicated.h"
 
 struct expander_memory {
 	int64_t reported_bytes; /* Requested size of the last event. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Clones of replicated volumes, and with them all fills. The test plays the part of the agents. */
 #include "api/machinery/codec/json.h"
-#include "ctrl/volume/fill.h"
+#include "ctrl/volume/snapshot/fill.h"
 #include "tests/unit/ctrl/world.h"
 
 #define RECORDS "replicatedvolumes.tripod.io"

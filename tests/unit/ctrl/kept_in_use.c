@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The data of a deleted claim, when another volume or a pod begins to use it. */
-#include "ctrl/volume/kept.h"
-#include "ctrl/volume/local_path.h"
+#include "ctrl/volume/kept/kept.h"
+#include "ctrl/volume/local_path/local_path.h"
 #include "tests/unit/ctrl/world.h"
 
 #define HISTORY_MS   60000

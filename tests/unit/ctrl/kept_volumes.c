@@ -2,8 +2,8 @@
 /* The kept volumes of deleted claims, with local-path as the example. */
 #include "api/machinery/space/account.h"
 #include "base/limits.h"
-#include "ctrl/volume/kept.h"
-#include "ctrl/volume/local_path.h"
+#include "ctrl/volume/kept/kept.h"
+#include "ctrl/volume/local_path/local_path.h"
 #include "tests/unit/ctrl/world.h"
 
 #define HISTORY_MS 600000

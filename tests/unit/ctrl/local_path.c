@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The built-in provisioner of local volumes. Objects are JSON with ' instead of ". */
 #include "api/machinery/tripod/local_path.h"
-#include "ctrl/volume/local_path.h"
+#include "ctrl/volume/local_path/local_path.h"
 #include "tests/unit/ctrl/world.h"
 
 static void put_object(struct world *w, const char *object)

@@ -3,7 +3,7 @@
 #include <ctype.h>
 
 #include "api/machinery/codec/json.h"
-#include "ctrl/volume/replicated.h"
+#include "ctrl/volume/replicated/replicated.h"
 #include "tests/unit/ctrl/world.h"
 
 #define GIB (INT64_C(1) << 30)

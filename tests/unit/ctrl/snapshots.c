@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controllers of VolumeSnapshots: what one run plans if a ready snapshot is changed in some way. */
-#include "ctrl/volume/snapshots.h"
+#include "ctrl/volume/snapshot/snapshots.h"
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controllers of the backups of volumes, on virtual time. [fields: unchecked] */
 #include "api/machinery/codec/json.h"
-#include "ctrl/volume/backups.h"
+#include "ctrl/volume/backup/backups.h"
 #include "tests/unit/ctrl/rights.h"
 #include "tests/unit/ctrl/world.h"
 

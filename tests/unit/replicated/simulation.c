@@ -7,7 +7,7 @@
  * A mirror cannot tell wrong data from right. The comparison must report it, and replacing that copy
  * must remove it, unless md has copied it before.
  */
-#include "ctrl/volume/replicated_decide.h"
+#include "ctrl/volume/replicated/replicated_decide.h"
 #include "tests/lib/test.h"
 #include "tests/unit/replicated/model.h"
 
