@@ -38,6 +38,7 @@ include master/local.mk
 include cli/local.mk
 include workers/local.mk
 include lab/local.mk
+include main/local.mk
 include dist/local.mk
 include dist/monitoring/local.mk
 include tests/local.mk

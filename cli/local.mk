@@ -1,4 +1,4 @@
-# cli: the program tripod, with a file for each command.
+# cli: a file for each command.
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 cli_libcli_a_SOURCES = \
@@ -108,6 +108,10 @@ cli_libcli_a_SOURCES = \
 	cli/join/setup_check.c \
 	cli/join/token_secret.c \
 	cli/join/token_secret.h \
+	cli/lab_directory/cluster.c \
+	cli/lab_directory/cluster.h \
+	cli/lab_directory/topology.c \
+	cli/lab_directory/topology.h \
 	cli/machine/daemons.c \
 	cli/machine/images.c \
 	cli/machine/upgrade.c \
@@ -191,12 +195,6 @@ cli_libcli_a_SOURCES = \
 $(cli_libcli_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 # Libraries to link.
 CLI_LIBS = cli/libcli.a agent/libmain.a $(MASTER_LIBS)
-
-bin_PROGRAMS += tripod
-tripod_SOURCES = cli/main.c
-tripod_CPPFLAGS = $(cli_libcli_a_CPPFLAGS)
-tripod_LDADD = $(CLI_LIBS)
-$(tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 check_PROGRAMS += tests/unit/cli/check-cli
 tests_unit_cli_check_cli_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS) $(net_libnet_a_CPPFLAGS)

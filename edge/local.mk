@@ -52,6 +52,10 @@ agent_network_libnetwork_a_SOURCES += \
 	edge/probes/probe_text.h \
 	edge/probes/probe_url.c \
 	edge/probes/probe_url.h \
+	edge/services/dns_text.c \
+	edge/services/dns_text.h \
+	edge/services/services.c \
+	edge/services/services.h \
 	edge/traffic/log_reader.c \
 	edge/traffic/log_reader.h \
 	edge/traffic/tally.c \

@@ -3,7 +3,7 @@
 #ifndef LAB_DAMAGED_DISK_H
 #define LAB_DAMAGED_DISK_H
 
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 
 /* Refuses if the other members might not be able to repair it. */
 struct err *damaged_disk_begin(struct cluster *c, const struct topology_node *n) MUST_CHECK;

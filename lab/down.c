@@ -11,7 +11,7 @@
 #include "base/os/file.h"
 #include "cli/client/find.h"
 #include "daemon/client/terminal.h"
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 #include "lab/traced_disk.h"
 
 #define STOP_GRACE_MS   10000

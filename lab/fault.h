@@ -3,7 +3,7 @@
 #ifndef LAB_FAULT_H
 #define LAB_FAULT_H
 
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 
 enum fault {
 	FAULT_KILL,

@@ -1,8 +1,6 @@
 # lab: test clusters on one machine. The table of commands names their functions, and they use the
 # client of the commands, so both are one library.
 cli_libcli_a_SOURCES += \
-	lab/cluster.c \
-	lab/cluster.h \
 	lab/damaged_disk.c \
 	lab/damaged_disk.h \
 	lab/dev/dev.c \
@@ -28,8 +26,6 @@ cli_libcli_a_SOURCES += \
 	lab/fault.h \
 	lab/images.c \
 	lab/images.h \
-	lab/topology.c \
-	lab/topology.h \
 	lab/traced_disk.c \
 	lab/traced_disk.h \
 	lab/up.c

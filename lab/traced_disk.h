@@ -3,7 +3,7 @@
 #ifndef LAB_TRACED_DISK_H
 #define LAB_TRACED_DISK_H
 
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 
 #define SLOW_DISK_DELAY_MS 500
 

@@ -16,7 +16,7 @@
 #include "base/os/file.h"
 #include "base/rand.h"
 #include "cli/client/find.h"
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 #include "lab/images.h"
 #include "daemon/config/config_file.h"
 #include "daemon/identity.h"

@@ -62,10 +62,6 @@ cli_libcli_a_SOURCES += \
 
 # The agent and its confined children share the code of their messages.
 agent_runtime_image_libimage_a_SOURCES += \
-	workers/image/channel.c \
-	workers/image/channel.h \
-	workers/image/fields.c \
-	workers/image/fields.h \
 	workers/image/image_challenge.c \
 	workers/image/image_challenge.h \
 	workers/image/image_docker.c \
@@ -80,8 +76,6 @@ agent_runtime_image_libimage_a_SOURCES += \
 	workers/image/job_resolve.c \
 	workers/image/jobs.c \
 	workers/image/jobs.h \
-	workers/image/messages.c \
-	workers/image/messages.h \
 	workers/image/registry_http.c \
 	workers/image/registry_http.h \
 	workers/image/registry_names.c \

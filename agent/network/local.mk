@@ -28,8 +28,6 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/dns/dns_feed.h \
 	agent/network/dns/dns_saved.c \
 	agent/network/dns/dns_saved.h \
-	agent/network/dns/dns_text.c \
-	agent/network/dns/dns_text.h \
 	agent/network/dns/dns_watch.c \
 	agent/network/dns/dns_watch.h \
 	agent/network/dns/resolv_conf.c \
@@ -112,8 +110,6 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/proxy/proxy_rules.c \
 	agent/network/proxy/rules.c \
 	agent/network/proxy/rules.h \
-	agent/network/services.c \
-	agent/network/services.h \
 	agent/network/setup.c \
 	agent/network/setup.h \
 	agent/network/sysctl.c \

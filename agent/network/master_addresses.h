@@ -3,7 +3,7 @@
 #ifndef AGENT_NETWORK_MASTER_ADDRESSES_H
 #define AGENT_NETWORK_MASTER_ADDRESSES_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "net/conn/conn.h"
 
 #define MASTERS_SLICE "kubernetes"

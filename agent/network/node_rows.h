@@ -3,7 +3,7 @@
 #ifndef AGENT_NETWORK_NODE_ROWS_H
 #define AGENT_NETWORK_NODE_ROWS_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 #define NODE_CIDRS_MAX 2
 #define NODE_IPS_MAX   16

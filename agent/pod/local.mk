@@ -7,11 +7,8 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/allocation.c \
 	agent/pod/confine/confine.c \
 	agent/pod/confine/confine.h \
-	agent/pod/confine/settings.h \
 	agent/pod/confine/swap.c \
 	agent/pod/confine/swap.h \
-	agent/pod/confine/sysctls.c \
-	agent/pod/confine/sysctls.h \
 	agent/pod/container_config.c \
 	agent/pod/container_exit.c \
 	agent/pod/container_pull.c \

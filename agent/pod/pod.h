@@ -16,7 +16,7 @@
 #define AGENT_POD_POD_H
 
 #include "agent/storage/disk/mount.h"
-#include "agent/pod/confine/settings.h"
+#include "api/machinery/kubelet/confine.h"
 #include "agent/runtime/runtime.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"

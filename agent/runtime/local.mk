@@ -42,8 +42,6 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/sandbox.c \
 	agent/runtime/sandbox.h \
 	agent/runtime/seccomp.tbl \
-	agent/runtime/userns/id_range.c \
-	agent/runtime/userns/id_range.h \
 	agent/runtime/userns/stage.c \
 	agent/runtime/userns/stage.h \
 	agent/runtime/userns/userns.c \

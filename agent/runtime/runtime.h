@@ -20,7 +20,7 @@
 #define AGENT_RUNTIME_RUNTIME_H
 
 #include "agent/runtime/runtime_features.h"
-#include "agent/runtime/userns/id_range.h"
+#include "api/machinery/kubelet/id_range.h"
 #include "api/machinery/value.h"
 #include "net/loop/loop_process.h"
 

@@ -2,7 +2,7 @@
 /* step: writes the keys that have a field in kubelet's configuration. [fields: unchecked] */
 #include "agent/server/kubelet_config.h"
 
-#include "agent/runtime/userns/id_range.h"
+#include "api/machinery/kubelet/id_range.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/quantity.h"
 

@@ -114,6 +114,13 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/input/time_window.h \
 	api/machinery/kind_names.c \
 	api/machinery/kind_names.h \
+	api/machinery/kubelet/confine.h \
+	api/machinery/kubelet/cpus.c \
+	api/machinery/kubelet/devices.h \
+	api/machinery/kubelet/id_range.c \
+	api/machinery/kubelet/id_range.h \
+	api/machinery/kubelet/sysctls.c \
+	api/machinery/kubelet/sysctls.h \
 	api/machinery/metadata.c \
 	api/machinery/metadata.h \
 	api/machinery/tripod/drain.c \

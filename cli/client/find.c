@@ -18,7 +18,7 @@
 #include "daemon/client/terminal.h"
 #include "daemon/config/config_file.h"
 #include "daemon/installation/installation.h"
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 
 #define KUBECONFIG_BYTES_MAX ((size_t)16 << 20)
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: translates the command lines of earlier releases by aliases.tbl. */
 #include "cli/grammar/grammar.h"
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 
 #define ANY (-1)
 

@@ -2,7 +2,7 @@
 /* step: commands.tbl as an array, and look-ups in it. */
 #include "api/machinery/tripod/cluster_network.h"
 #include "cli/grammar/grammar.h"
-#include "lab/topology.h"
+#include "cli/lab_directory/topology.h"
 
 #define SECOND  INT64_C(1000)
 #define MINUTE  (60 * SECOND)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: changes to imported objects, and warnings about them; one function for a kind. */
-#include "agent/pod/confine/sysctls.h"
+#include "api/machinery/kubelet/sysctls.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/helm_chart.h"

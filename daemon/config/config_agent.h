@@ -13,8 +13,8 @@
 #include "agent/node/eviction/eviction_step.h"
 #include "agent/node/node.h"
 #include "agent/node/shutdown/shutdown_step.h"
-#include "agent/pod/confine/settings.h"
-#include "agent/pod/devices/settings.h"
+#include "api/machinery/kubelet/confine.h"
+#include "api/machinery/kubelet/devices.h"
 
 #define CONFIG_AGENT_MASTERS_MAX 16
 #define CONFIG_LABELS_MAX        64

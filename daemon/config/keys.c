@@ -2,8 +2,8 @@
 /* step: the table of configuration keys, and the formats that its rows name. [fields: unchecked] */
 #include <net/if.h>
 
-#include "agent/pod/confine/sysctls.h"
-#include "agent/runtime/userns/id_range.h"
+#include "api/machinery/kubelet/sysctls.h"
+#include "api/machinery/kubelet/id_range.h"
 #include "api/machinery/api_features.h"
 #include "api/machinery/input/time_window.h"
 #include "api/machinery/quantity.h"

@@ -9,7 +9,7 @@
 #ifndef EDGE_DNS_DNS_H
 #define EDGE_DNS_DNS_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "api/machinery/tripod/dns_settings.h"
 
 #define DNS_HEADER_BYTES 12

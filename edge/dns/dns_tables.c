@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "agent/network/dns/dns_text.h"
+#include "edge/services/dns_text.h"
 #include "api/machinery/codec/json.h"
 #include "base/array.h"
 

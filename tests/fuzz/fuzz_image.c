@@ -10,7 +10,7 @@
 #include <arpa/inet.h>
 
 #include "workers/image/jobs.h"
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_auth.h"
 #include "workers/image/image_challenge.h"
 #include "agent/runtime/image/image_index.h"

@@ -12,7 +12,7 @@
 
 #include "base/os/jail.h"
 #include "workers/image/jobs.h"
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "tests/fuzz/fuzz.h"
 
 #define PLACE        "/dev/shm" /* Covered only in our own mount namespace. */

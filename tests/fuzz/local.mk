@@ -76,7 +76,7 @@ $(tests_fuzz_fuzz_cel_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_import_CPPFLAGS = $(cli_libcli_a_CPPFLAGS)
 tests_fuzz_fuzz_import_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_import.c cli/migrate/bolt_read.c cli/migrate/bolt_write.c \
 	cli/migrate/findings.c cli/migrate/list_split.c cli/migrate/migrant.c cli/migrate/migrant_adapt.c \
-	cli/migrate/migrant_rules.c cli/migrate/snapshot.c cli/migrate/spool.c agent/pod/confine/sysctls.c
+	cli/migrate/migrant_rules.c cli/migrate/snapshot.c cli/migrate/spool.c api/machinery/kubelet/sysctls.c
 tests_fuzz_fuzz_import_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_import_LDADD = $(fuzz_server_libs) $(OPENSSL_LIBS)
 $(tests_fuzz_fuzz_import_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
@@ -269,7 +269,7 @@ fuzz_net_sources = tests/fuzz/fuzz_net.c tests/fuzz/fuzz_net.h tests/sim/stream.
 
 tests_fuzz_fuzz_agent_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_agent_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_agent.c $(fuzz_net_sources) \
-	agent/pod/cpus/cpu_list.c agent/runtime/log_entry.c edge/link/messages.c edge/port/gate.c edge/port/target.c
+	api/machinery/kubelet/cpus.c agent/runtime/log_entry.c edge/link/messages.c edge/port/gate.c edge/port/target.c
 tests_fuzz_fuzz_agent_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=loop_pipe_open,--wrap=loop_watch_fd
 tests_fuzz_fuzz_agent_LDADD = agent/server/libserver.a api/client/libclient.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_agent_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

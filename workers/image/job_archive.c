@@ -15,7 +15,7 @@
 #include "workers/image/image_docker.h"
 #include "base/os/jail.h"
 #include "workers/image/jobs.h"
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_library.h"
 #include "agent/runtime/image/image_ref.h"
 

@@ -2,7 +2,7 @@
 /* io: parses an index, a manifest or a configuration. */
 #include "base/os/jail.h"
 #include "workers/image/jobs.h"
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 
 struct err *job_document(struct channel *c, struct buf *result)
 {

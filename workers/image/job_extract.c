@@ -21,7 +21,7 @@
 #include "agent/storage/disk/remove.h"
 #include "base/os/jail.h"
 #include "workers/image/jobs.h"
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_attributes.h"
 #include "agent/runtime/image/image_library.h"
 #include "base/limits.h"

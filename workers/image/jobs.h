@@ -6,7 +6,7 @@
 #ifndef WORKERS_IMAGE_JOBS_H
 #define WORKERS_IMAGE_JOBS_H
 
-#include "workers/image/channel.h"
+#include "agent/runtime/image/jobs/channel.h"
 
 #define JOB_PROGRAM    "tripod-image" /* argv[0]; argv[1] names the job. */
 #define JOB_CHANNEL_FD 3

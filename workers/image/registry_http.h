@@ -6,8 +6,8 @@
 #ifndef WORKERS_IMAGE_REGISTRY_HTTP_H
 #define WORKERS_IMAGE_REGISTRY_HTTP_H
 
-#include "workers/image/channel.h"
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/channel.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "net/curl_library.h"
 
 struct registry_http;

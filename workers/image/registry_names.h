@@ -3,7 +3,7 @@
 #ifndef WORKERS_IMAGE_REGISTRY_NAMES_H
 #define WORKERS_IMAGE_REGISTRY_NAMES_H
 
-#include "workers/image/channel.h"
+#include "agent/runtime/image/jobs/channel.h"
 #include "net/curl_library.h"
 
 struct registry_names {

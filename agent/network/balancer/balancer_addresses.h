@@ -3,7 +3,7 @@
 #ifndef AGENT_NETWORK_BALANCER_BALANCER_ADDRESSES_H
 #define AGENT_NETWORK_BALANCER_BALANCER_ADDRESSES_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "edge/announce/election.h"
 #include "base/ip.h"
 

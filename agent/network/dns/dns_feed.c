@@ -18,7 +18,7 @@
 
 #include "agent/edge/standby.h"
 #include "agent/network/dns/dns_saved.h"
-#include "agent/network/dns/dns_text.h"
+#include "edge/services/dns_text.h"
 #include "agent/network/dns/resolv_conf.h"
 #include "base/array.h"
 #include "base/log.h"

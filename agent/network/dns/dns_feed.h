@@ -8,7 +8,7 @@
 
 #include "agent/edge/process.h"
 #include "agent/network/dns/dns_watch.h"
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 struct dns_feed;
 /* Everything is borrowed until closed. */

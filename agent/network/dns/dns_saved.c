@@ -8,7 +8,7 @@
  */
 #include "agent/network/dns/dns_saved.h"
 
-#include "agent/network/dns/dns_text.h"
+#include "edge/services/dns_text.h"
 #include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"

@@ -6,7 +6,7 @@
 #ifndef AGENT_NETWORK_DNS_DNS_SAVED_H
 #define AGENT_NETWORK_DNS_DNS_SAVED_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "net/loop/loop.h"
 
 struct dns_saved;

@@ -9,7 +9,7 @@
 #ifndef AGENT_NETWORK_INGRESS_INGRESS_H
 #define AGENT_NETWORK_INGRESS_INGRESS_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "agent/network/setup.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"

@@ -11,7 +11,7 @@
 #include "agent/network/ingress/certificate_list.h"
 #include "agent/network/ingress/files.h"
 #include "agent/network/ingress/problems.h"
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "base/flow_pool.h"
 
 /* Name of the backend without servers, which answers 503. */

@@ -7,7 +7,7 @@
 #ifndef AGENT_NETWORK_POD_CNI_H
 #define AGENT_NETWORK_POD_CNI_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "net/loop/loop_process.h"
 
 #define CNI_VERSION   "1.0.0"

@@ -8,7 +8,7 @@
 #define AGENT_NETWORK_POD_ROUTES_H
 
 #include "agent/network/network.h"
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "net/link/link_change.h"
 
 #define ROUTES_PROTOCOL 84

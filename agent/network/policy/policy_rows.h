@@ -6,7 +6,7 @@
 #ifndef AGENT_NETWORK_POLICY_POLICY_ROWS_H
 #define AGENT_NETWORK_POLICY_POLICY_ROWS_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 enum policy_kind { POLICY_POLICIES, POLICY_NAMESPACES, POLICY_PODS, POLICY_KINDS };
 

@@ -4,7 +4,7 @@
 #ifndef AGENT_NETWORK_PROXY_BACKENDS_H
 #define AGENT_NETWORK_PROXY_BACKENDS_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 /* Endpoints of a service port under each traffic policy, sorted. Only a weight (UDPRoute) repeats one. */
 struct backend {

@@ -13,7 +13,7 @@
 #define AGENT_NETWORK_PROXY_PROXY_H
 
 #include "agent/network/node_rows.h"
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "api/machinery/tripod/dns_endpoint.h"
 #include "base/ip.h"
 

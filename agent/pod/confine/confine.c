@@ -12,7 +12,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "agent/pod/confine/sysctls.h"
+#include "api/machinery/kubelet/sysctls.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/userns/stage.h"
 #include "base/log.h"

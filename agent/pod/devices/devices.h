@@ -8,7 +8,7 @@
 
 #include "agent/pod/cdi/cdi.h"
 #include "agent/storage/csi/csi_plugins.h"
-#include "agent/pod/devices/settings.h"
+#include "api/machinery/kubelet/devices.h"
 #include "agent/pod/pod_devices.h"
 
 struct devices;

@@ -5,7 +5,6 @@ agent_pod_devices_libdevices_a_SOURCES = \
 	agent/pod/cdi/cdi.h \
 	agent/pod/cdi/cdi_resolve.c \
 	agent/pod/cdi/cdi_spec.c \
-	agent/pod/cpus/cpu_list.c \
 	agent/pod/cpus/cpu_policy.c \
 	agent/pod/cpus/cpu_policy.h \
 	agent/pod/cpus/cpu_topology.c \
@@ -24,8 +23,7 @@ agent_pod_devices_libdevices_a_SOURCES = \
 	agent/pod/devices/pods_api.c \
 	agent/pod/devices/requests.c \
 	agent/pod/devices/requests.h \
-	agent/pod/devices/resources.c \
-	agent/pod/devices/settings.h
+	agent/pod/devices/resources.c
 $(agent_pod_devices_libdevices_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 check_PROGRAMS += tests/unit/agent/check-devices

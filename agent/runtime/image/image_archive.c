@@ -4,7 +4,7 @@
 
 #include <fcntl.h>
 
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_child.h"
 #include "agent/runtime/image/image_ref.h"
 #include "agent/runtime/image/image_select.h"

@@ -4,7 +4,7 @@
 #ifndef AGENT_RUNTIME_IMAGE_IMAGE_CHILD_H
 #define AGENT_RUNTIME_IMAGE_IMAGE_CHILD_H
 
-#include "workers/image/channel.h"
+#include "agent/runtime/image/jobs/channel.h"
 
 /* Zeroed, but for channel.cancel and channel.deadline_ms: not started. */
 struct image_child {

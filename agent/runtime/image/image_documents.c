@@ -7,7 +7,7 @@
  */
 #include "agent/runtime/image/image_documents.h"
 
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_child.h"
 #include "base/crc32c.h"
 #include "base/os/file.h"

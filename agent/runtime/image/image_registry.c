@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_child.h"
 #include "base/array.h"
 #define LOG_COMPONENT "image"

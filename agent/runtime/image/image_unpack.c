@@ -14,7 +14,7 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "agent/runtime/image/image_child.h"
 #include "base/encoding.h"
 #include "base/limits.h"

@@ -53,6 +53,12 @@ agent_runtime_image_libimage_a_SOURCES = \
 	agent/runtime/image/images_socket.c \
 	agent/runtime/image/images_socket.h \
 	agent/runtime/image/images_watch.c \
+	agent/runtime/image/jobs/channel.c \
+	agent/runtime/image/jobs/channel.h \
+	agent/runtime/image/jobs/fields.c \
+	agent/runtime/image/jobs/fields.h \
+	agent/runtime/image/jobs/messages.c \
+	agent/runtime/image/jobs/messages.h \
 	agent/runtime/image/sharing/fetch.c \
 	agent/runtime/image/sharing/fetch.h \
 	agent/runtime/image/sharing/grants.c \

@@ -3,7 +3,7 @@
 #ifndef AGENT_RUNTIME_USERNS_USERNS_H
 #define AGENT_RUNTIME_USERNS_USERNS_H
 
-#include "agent/runtime/userns/id_range.h"
+#include "api/machinery/kubelet/id_range.h"
 
 /* Like unshare(flags) for the calling thread, but the namespaces belong to a new user namespace,
  * which the thread does not enter. *ret_fd refers to that one. */

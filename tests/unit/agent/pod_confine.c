@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decisions on AppArmor profiles, ranges of IDs, swap, memory QoS and sysctls. */
 #include "agent/pod/confine/swap.h"
-#include "agent/pod/confine/sysctls.h"
+#include "api/machinery/kubelet/sysctls.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"

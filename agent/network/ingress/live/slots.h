@@ -11,7 +11,7 @@
 
 #include "agent/network/ingress/live/maps.h"
 #include "agent/network/ingress/routes.h"
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 #define INGRESS_POOLS_FILE "pools.map"
 /* Each backend of HTTP has a copy with this suffix and the same servers, for unsafe methods (config.c). */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the configuration of a node allows its pods. Zeroed, it has the defaults. */
-#ifndef AGENT_POD_CONFINE_SETTINGS_H
-#define AGENT_POD_CONFINE_SETTINGS_H
+#ifndef API_MACHINERY_KUBELET_CONFINE_H
+#define API_MACHINERY_KUBELET_CONFINE_H
 
 #include "base/mem.h"
 

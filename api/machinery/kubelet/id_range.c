@@ -3,7 +3,7 @@
  * step: ranges of IDs for pods, by the rules of kubelet's pkg/kubelet/userns (KEP-127). No range
  * contains the node's own IDs below 65536. [fields: unchecked]
  */
-#include "agent/runtime/userns/id_range.h"
+#include "api/machinery/kubelet/id_range.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 /*
  * io: the directory of a cluster that `up` created.
  */
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -27,7 +27,7 @@
 #include "cli/grammar/grammar.h"
 #include "workers/acme/worker.h"
 #include "workers/helm/job.h"
-#include "lab/cluster.h"
+#include "cli/lab_directory/cluster.h"
 #include "workers/order/worker.h"
 #include "daemon/client/terminal.h"
 #include "workers/volume_task/task.h"

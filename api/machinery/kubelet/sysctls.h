@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which sysctls a pod may set. Pure. */
-#ifndef AGENT_POD_CONFINE_SYSCTLS_H
-#define AGENT_POD_CONFINE_SYSCTLS_H
+#ifndef API_MACHINERY_KUBELET_SYSCTLS_H
+#define API_MACHINERY_KUBELET_SYSCTLS_H
 
-#include "agent/pod/confine/settings.h"
+#include "api/machinery/kubelet/confine.h"
 #include "api/machinery/value.h"
 
 /* An item of allowedUnsafeSysctls: a name, or the beginning of names followed by "*". */

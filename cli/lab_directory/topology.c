@@ -3,7 +3,7 @@
  * step: names, addresses and the `ip` commands of a cluster on one machine. See the diagram in
  * topology.h.
  */
-#include "lab/topology.h"
+#include "cli/lab_directory/topology.h"
 
 #include <stdio.h>
 

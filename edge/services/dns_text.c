@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: writes rows as the objects that they came from, so that services.c can read them again. */
-#include "agent/network/dns/dns_text.h"
+#include "edge/services/dns_text.h"
 
 #include "api/machinery/codec/json.h"
 

@@ -3,10 +3,10 @@
  * Services and EndpointSlices as lines of JSON, with only the fields that DNS needs. The agent saves
  * them in this form, and sends them to the DNS server. Pure.
  */
-#ifndef AGENT_NETWORK_DNS_DNS_TEXT_H
-#define AGENT_NETWORK_DNS_DNS_TEXT_H
+#ifndef EDGE_SERVICES_DNS_TEXT_H
+#define EDGE_SERVICES_DNS_TEXT_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 /* Each appends one line with its newline. The Service must be present. */
 void dns_text_write_service(struct buf *out, const struct service *row);

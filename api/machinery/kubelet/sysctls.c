@@ -4,7 +4,7 @@
  * them as root, so even an administrator can allow only those of a namespace that the pod has for
  * itself.
  */
-#include "agent/pod/confine/sysctls.h"
+#include "api/machinery/kubelet/sysctls.h"
 
 #define NAME_BYTES_MAX 253
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The IDs of the node that the users and groups of a pod with hostUsers: false have. Pure. */
-#ifndef AGENT_RUNTIME_USERNS_ID_RANGE_H
-#define AGENT_RUNTIME_USERNS_ID_RANGE_H
+#ifndef API_MACHINERY_KUBELET_ID_RANGE_H
+#define API_MACHINERY_KUBELET_ID_RANGE_H
 
 #include "base/mem.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One end of a socket between the agent and a confined process. Blocks; one thread at a time. */
-#ifndef WORKERS_IMAGE_CHANNEL_H
-#define WORKERS_IMAGE_CHANNEL_H
+#ifndef AGENT_RUNTIME_IMAGE_JOBS_CHANNEL_H
+#define AGENT_RUNTIME_IMAGE_JOBS_CHANNEL_H
 
 #include <poll.h>
 

@@ -8,8 +8,8 @@
  * Slices may arrive before their Service and remain after it; the row is then not `present`. Each
  * change adds the service's row to `changed`, once, until a consumer removes it.
  */
-#ifndef AGENT_NETWORK_SERVICES_H
-#define AGENT_NETWORK_SERVICES_H
+#ifndef EDGE_SERVICES_SERVICES_H
+#define EDGE_SERVICES_SERVICES_H
 
 #include "api/machinery/value.h"
 #include "base/ip.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The agent's configuration keys for devices and CPUs. */
-#ifndef AGENT_POD_DEVICES_SETTINGS_H
-#define AGENT_POD_DEVICES_SETTINGS_H
+#ifndef API_MACHINERY_KUBELET_DEVICES_H
+#define API_MACHINERY_KUBELET_DEVICES_H
 
 #include "agent/pod/cpus/cpu_policy.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: writes and reads digests, and refuses those that are not valid. */
-#include "workers/image/fields.h"
+#include "agent/runtime/image/jobs/fields.h"
 
 #include "agent/runtime/image/image_ref.h"
 

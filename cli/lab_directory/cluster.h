@@ -13,11 +13,11 @@
  *   DIR/images/              archives that agents import
  *   DIR/earlier-files        only if DIR had other files before the cluster: "/NAME/NAME/"
  */
-#ifndef LAB_CLUSTER_H
-#define LAB_CLUSTER_H
+#ifndef CLI_LAB_DIRECTORY_CLUSTER_H
+#define CLI_LAB_DIRECTORY_CLUSTER_H
 
 #include "cli/host/host.h"
-#include "lab/topology.h"
+#include "cli/lab_directory/topology.h"
 #include "daemon/config/config.h"
 
 #define CLUSTER_EARLIER_FILES "earlier-files"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The bodies of messages, for both directions (fields.h). Structs to be read must be zeroed. Pure. */
-#ifndef WORKERS_IMAGE_MESSAGES_H
-#define WORKERS_IMAGE_MESSAGES_H
+#ifndef AGENT_RUNTIME_IMAGE_JOBS_MESSAGES_H
+#define AGENT_RUNTIME_IMAGE_JOBS_MESSAGES_H
 
-#include "workers/image/fields.h"
+#include "agent/runtime/image/jobs/fields.h"
 #include "agent/runtime/image/image_archive.h"
 #include "agent/runtime/image/image_below.h"
 #include "agent/runtime/image/sources/registries.h"

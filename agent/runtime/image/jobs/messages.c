@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: the fields of each message. Reading checks every bound that the agent relies on. */
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 
 #define ERROR_BYTES_MAX 8192
 

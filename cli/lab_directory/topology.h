@@ -14,8 +14,8 @@
  * free one is taken. IPv6 addresses end with the same number, in a /64 of 2001:2::/48, which RFC 5180 reserves
  * for tests; with both families there are two virtual IPs.
  */
-#ifndef LAB_TOPOLOGY_H
-#define LAB_TOPOLOGY_H
+#ifndef CLI_LAB_DIRECTORY_TOPOLOGY_H
+#define CLI_LAB_DIRECTORY_TOPOLOGY_H
 
 #include "daemon/config/config.h"
 

@@ -6,7 +6,7 @@
  * row owns a small arena that is freed when the object changes.
  */
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/gateway_table.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The fields of messages about images, beside those of base/fields.h. */
-#ifndef WORKERS_IMAGE_FIELDS_H
-#define WORKERS_IMAGE_FIELDS_H
+#ifndef AGENT_RUNTIME_IMAGE_JOBS_FIELDS_H
+#define AGENT_RUNTIME_IMAGE_JOBS_FIELDS_H
 
 #include "agent/runtime/image/image_manifest.h"
 #include "base/fields.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: messages on a stream socket: type, length, body. */
-#include "workers/image/channel.h"
+#include "agent/runtime/image/jobs/channel.h"
 
 #include <errno.h>
 #include <sys/socket.h>
 
-#include "workers/image/messages.h"
+#include "agent/runtime/image/jobs/messages.h"
 #include "base/os/system_clock.h"
 
 #define CANCEL_CHECK_MS 100
