@@ -75,4 +75,3 @@ health_libhealth_a_SOURCES = \
 	health/workloads/judge_workloads.c \
 	health/workloads/references.c
 $(health_libhealth_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
-EXTRA_DIST += health/README.md

@@ -60,7 +60,7 @@ cli_libcli_a_SOURCES += \
 	workers/volume_task/task.c \
 	workers/volume_task/task.h
 
-# The agent and its confined children share the code of their messages.
+# Every program that reads images runs these jobs as its children.
 agent_runtime_image_libimage_a_SOURCES += \
 	workers/image/image_challenge.c \
 	workers/image/image_challenge.h \

@@ -9,6 +9,7 @@
 
 #include "api/client/client.h"
 #include "api/client/clock.h"
+#include "api/machinery/kubelet/registration.h"
 #include "api/machinery/value.h"
 
 #define NODE_ADDRESSES_MAX 4
@@ -40,14 +41,6 @@ void node_facts_read(struct arena *a, const char *dir, struct node_facts *ret);
 int64_t node_allocatable_cpu_milli(const struct node_facts *f);
 uint64_t node_allocatable_memory(const struct node_facts *f);
 uint64_t node_allocatable_storage(const struct node_facts *f);
-
-struct node_label {
-	const char *key, *value; /* value NULL: the label is removed. */
-};
-
-struct node_taint {
-	const char *key, *value, *effect; /* value "": none. */
-};
 
 /* Identity of the node in the cluster. */
 struct node_identity {

@@ -116,9 +116,15 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/kind_names.h \
 	api/machinery/kubelet/confine.h \
 	api/machinery/kubelet/cpus.c \
+	api/machinery/kubelet/cpus.h \
 	api/machinery/kubelet/devices.h \
+	api/machinery/kubelet/eviction.c \
+	api/machinery/kubelet/eviction.h \
 	api/machinery/kubelet/id_range.c \
 	api/machinery/kubelet/id_range.h \
+	api/machinery/kubelet/registration.h \
+	api/machinery/kubelet/shutdown.c \
+	api/machinery/kubelet/shutdown.h \
 	api/machinery/kubelet/sysctls.c \
 	api/machinery/kubelet/sysctls.h \
 	api/machinery/metadata.c \

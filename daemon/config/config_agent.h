@@ -10,11 +10,12 @@
 #ifndef DAEMON_CONFIG_CONFIG_AGENT_H
 #define DAEMON_CONFIG_CONFIG_AGENT_H
 
-#include "agent/node/eviction/eviction_step.h"
-#include "agent/node/node.h"
-#include "agent/node/shutdown/shutdown_step.h"
 #include "api/machinery/kubelet/confine.h"
 #include "api/machinery/kubelet/devices.h"
+#include "api/machinery/kubelet/eviction.h"
+#include "api/machinery/kubelet/registration.h"
+#include "api/machinery/kubelet/shutdown.h"
+#include "api/machinery/value.h"
 
 #define CONFIG_AGENT_MASTERS_MAX 16
 #define CONFIG_LABELS_MAX        64

@@ -8,10 +8,6 @@
 
 #include "agent/runtime/image/jobs/channel.h"
 
-#define JOB_PROGRAM    "tripod-image" /* argv[0]; argv[1] names the job. */
-#define JOB_CHANNEL_FD 3
-#define JOB_FD(i)      (JOB_CHANNEL_FD + 1 + (i)) /* Further descriptors. */
-
 /* Runs the job and exits. Every program that reads images calls this for JOB_PROGRAM, before it
  * starts a thread. */
 int image_job_main(char **args);

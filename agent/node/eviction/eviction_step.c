@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: thresholds, pressure conditions, ranking of pods, messages.
+ * step: pressure conditions, ranking of pods, messages.
  *
  * Hard thresholds take effect at once, soft ones after their grace period. Signals are in kubelet's
  * order: memory first.
@@ -10,102 +10,6 @@
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/timestamp.h"
-
-#define MEBIBYTE (UINT64_C(1) << 20)
-
-static const struct {
-	const char *name, *resource;
-	enum eviction_condition condition;
-} signals[EVICTION_SIGNALS] = {
-	[EVICTION_MEMORY] = { "memory.available", "memory", EVICTION_MEMORY_PRESSURE },
-	[EVICTION_NODEFS] = { "nodefs.available", "ephemeral-storage", EVICTION_DISK_PRESSURE },
-	[EVICTION_NODEFS_INODES] = { "nodefs.inodesFree", "inodes", EVICTION_DISK_PRESSURE },
-	[EVICTION_IMAGEFS] = { "imagefs.available", "ephemeral-storage", EVICTION_DISK_PRESSURE },
-	[EVICTION_IMAGEFS_INODES] = { "imagefs.inodesFree", "inodes", EVICTION_DISK_PRESSURE },
-	[EVICTION_PIDS] = { "pid.available", "pids", EVICTION_PID_PRESSURE },
-};
-
-/* Kubelet's DefaultEvictionHard. */
-const struct eviction_thresholds eviction_defaults = { {
-	[EVICTION_MEMORY] = { .amount = 100 * MEBIBYTE },
-	[EVICTION_NODEFS] = { .percent = 10 },
-	[EVICTION_NODEFS_INODES] = { .percent = 5 },
-	[EVICTION_IMAGEFS] = { .percent = 15 },
-	[EVICTION_IMAGEFS_INODES] = { .percent = 5 },
-} };
-
-/* ---- thresholds ---- */
-
-static struct err *find_signal(const char *name, size_t *ret)
-{
-	size_t i = 0;
-
-	while (i < EVICTION_SIGNALS && strcmp(signals[i].name, name) != 0)
-		i++;
-	if (i == EVICTION_SIGNALS)
-		return err_new(ERR_BAD_REQUEST, "unsupported eviction signal %s", name);
-	*ret = i;
-	return NULL;
-}
-
-struct err *eviction_grace_set(struct eviction_thresholds *t, const char *signal, const char *text)
-{
-	int64_t nanos;
-	size_t i = 0;
-
-	TRY(find_signal(signal, &i));
-	TRY(err_wrap(duration_parse(BYTES_STR(text), &nanos), "%s", signal));
-	if (nanos < 1000000)
-		return err_new(ERR_BAD_REQUEST, "%s: must be a time of 1ms or more, not %s", signal,
-			       text);
-	t->soft_grace_ms[i] = nanos / 1000000;
-	return NULL;
-}
-
-static bool is_set(const struct eviction_threshold *t)
-{
-	return t->amount != 0 || t->percent != 0;
-}
-
-struct err *eviction_thresholds_check(const struct eviction_thresholds *t)
-{
-	for (size_t i = 0; i < EVICTION_SIGNALS; i++)
-		if (is_set(&t->soft[i]) && t->soft_grace_ms[i] == 0)
-			return err_new(ERR_BAD_REQUEST,
-				       "grace period must be specified for the soft eviction "
-				       "threshold %s",
-				       signals[i].name);
-	return NULL;
-}
-
-struct err *eviction_threshold_set(struct eviction_threshold list[EVICTION_SIGNALS],
-				   const char *signal, const char *text)
-{
-	struct quantity q;
-	char *end;
-	double percent;
-	size_t i = 0;
-
-	TRY(find_signal(signal, &i));
-	percent = strtod(text, &end);
-	if (end != text && strcmp(end, "%") == 0) {
-		if (!(percent >= 0 && percent <= 100))
-			return err_new(ERR_BAD_REQUEST, "%s: must be 0%% to 100%%, not %s", signal,
-				       text);
-		list[i] = (struct eviction_threshold){ .percent = percent };
-		return NULL;
-	}
-	TRY(err_wrap(quantity_parse(BYTES_STR(text), &q), "%s", signal));
-	if (q.nano < 0)
-		return err_new(ERR_BAD_REQUEST, "%s: %s is negative", signal, text);
-	list[i] = (struct eviction_threshold){ .amount = (uint64_t)quantity_value(&q) };
-	return NULL;
-}
-
-uint64_t eviction_threshold_amount(const struct eviction_threshold *t, uint64_t capacity)
-{
-	return t->amount != 0 ? t->amount : (uint64_t)((double)capacity * t->percent / 100);
-}
 
 void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
 			   uint64_t working_set)
@@ -160,7 +64,7 @@ enum eviction_signal eviction_observe(struct eviction_state *s, const struct evi
 
 		if (update_signal(s, t, &o[i], i, now_ms, &shortage))
 			first = (enum eviction_signal)i;
-		met[signals[i].condition] |= shortage;
+		met[eviction_signals[i].condition] |= shortage;
 	}
 	for (size_t c = 0; c < EVICTION_CONDITIONS; c++) {
 		if (met[c]) {
@@ -175,12 +79,12 @@ enum eviction_signal eviction_observe(struct eviction_state *s, const struct evi
 
 const char *eviction_resource(enum eviction_signal signal)
 {
-	return signals[signal].resource;
+	return eviction_signals[signal].resource;
 }
 
 bool eviction_is_disk(enum eviction_signal signal)
 {
-	return signals[signal].condition == EVICTION_DISK_PRESSURE;
+	return eviction_signals[signal].condition == EVICTION_DISK_PRESSURE;
 }
 
 /* ---- Ranking of pods ---- */
@@ -205,7 +109,7 @@ static uint64_t get_usage(enum eviction_signal signal, const struct eviction_pod
 static int64_t get_excess(enum eviction_signal signal, const struct eviction_pod *p)
 {
 	const struct quantity request =
-		oci_pod_resource(p->pod, "requests", BYTES_STR(signals[signal].resource));
+		oci_pod_resource(p->pod, "requests", BYTES_STR(eviction_signals[signal].resource));
 
 	return (int64_t)get_usage(signal, p) - quantity_value(&request);
 }
@@ -346,7 +250,7 @@ const char *eviction_over_limit(struct arena *a, const struct eviction_pod *p)
 static void append_containers(struct arena *a, enum eviction_signal signal,
 			      const struct eviction_pod *p, struct buf *out)
 {
-	const char *resource = signals[signal].resource;
+	const char *resource = eviction_signals[signal].resource;
 
 	for (size_t i = 0; i < p->container_count; i++) {
 		const struct eviction_container *c = &p->containers[i];
@@ -376,7 +280,7 @@ const char *eviction_message(struct arena *a, enum eviction_signal signal,
 
 	buf_printf(&out,
 		   "The node was low on resource: %s. Threshold quantity: %s, available: %s. ",
-		   signals[signal].resource,
+		   eviction_signals[signal].resource,
 		   format_amount(a, signal, eviction_threshold_amount(threshold, seen->capacity)),
 		   format_amount(a, signal, seen->available));
 	if (signal == EVICTION_MEMORY || signal == EVICTION_NODEFS || signal == EVICTION_IMAGEFS)

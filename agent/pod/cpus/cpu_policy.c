@@ -7,13 +7,6 @@
 
 #include "agent/runtime/oci_spec.h"
 
-const char *const cpu_option_names[CPU_OPTIONS] = {
-	[CPU_FULL_CORES] = "full-pcpus-only",
-	[CPU_ACROSS_NUMA] = "distribute-cpus-across-numa",
-	[CPU_STRICT_RESERVATION] = "strict-cpu-reservation",
-	[CPU_BY_CACHE] = "prefer-align-cpus-by-uncorecache",
-};
-
 #define FOR_CPUS(cpu, set)                                                                         \
 	for (size_t cpu = find_next(set, 0); (cpu) < CPU_SETSIZE; (cpu) = find_next(set, (cpu) + 1))
 

@@ -3,14 +3,8 @@
 #ifndef AGENT_POD_CPUS_CPU_POLICY_H
 #define AGENT_POD_CPUS_CPU_POLICY_H
 
-#include <sched.h>
-
+#include "api/machinery/kubelet/cpus.h"
 #include "api/machinery/value.h"
-
-/* ---- cpu_list.c (pure): Linux's "0-3,8" ---- */
-struct err *cpu_list_parse(const char *text, cpu_set_t *ret) MUST_CHECK;
-char *cpu_list_format(struct arena *a, const cpu_set_t *set);
-void cpu_set_remove(cpu_set_t *from, const cpu_set_t *cpus);
 
 /* ---- cpu_topology.c ---- */
 enum cpu_level { CPU_NUMA, CPU_SOCKET, CPU_CACHE, CPU_CORE, CPU_THREAD, CPU_LEVELS };
@@ -23,22 +17,6 @@ struct cpu_topology {
 void cpu_topology_read(const char *system, struct cpu_topology *t);
 
 /* ---- cpu_policy.c (pure) ---- */
-enum cpu_option {
-	CPU_FULL_CORES,
-	CPU_ACROSS_NUMA,
-	CPU_STRICT_RESERVATION,
-	CPU_BY_CACHE,
-	CPU_OPTIONS
-};
-extern const char *const cpu_option_names[CPU_OPTIONS];
-
-/* The keys cpuManagerPolicy, cpuManagerPolicyOptions and reservedSystemCPUs. */
-struct cpu_settings {
-	bool is_static;
-	bool options[CPU_OPTIONS];
-	cpu_set_t reserved;
-};
-
 struct cpu_policy {
 	struct cpu_settings settings;
 	struct cpu_topology topology;

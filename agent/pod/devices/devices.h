@@ -8,6 +8,7 @@
 
 #include "agent/pod/cdi/cdi.h"
 #include "agent/storage/csi/csi_plugins.h"
+#include "agent/pod/cpus/cpu_policy.h"
 #include "api/machinery/kubelet/devices.h"
 #include "agent/pod/pod_devices.h"
 

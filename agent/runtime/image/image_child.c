@@ -16,7 +16,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "workers/image/jobs.h"
 #include "base/array.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"

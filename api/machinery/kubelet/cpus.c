@@ -1,8 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: sets of CPUs in the list format of cpuset(7). */
+#include "api/machinery/kubelet/cpus.h"
+
 #include <ctype.h>
 
-#include "agent/pod/cpus/cpu_policy.h"
+const char *const cpu_option_names[CPU_OPTIONS] = {
+	[CPU_FULL_CORES] = "full-pcpus-only",
+	[CPU_ACROSS_NUMA] = "distribute-cpus-across-numa",
+	[CPU_STRICT_RESERVATION] = "strict-cpu-reservation",
+	[CPU_BY_CACHE] = "prefer-align-cpus-by-uncorecache",
+};
 
 static bool read_number(const char **at, unsigned long *ret)
 {

@@ -3,7 +3,7 @@
 #ifndef API_MACHINERY_KUBELET_DEVICES_H
 #define API_MACHINERY_KUBELET_DEVICES_H
 
-#include "agent/pod/cpus/cpu_policy.h"
+#include "api/machinery/kubelet/cpus.h"
 
 struct devices_settings {
 	struct cpu_settings cpus;

@@ -7,10 +7,14 @@
 
 #include "base/mem.h"
 
+#define JOB_PROGRAM    "tripod-image" /* argv[0]; argv[1] names the job. */
+#define JOB_CHANNEL_FD 3
+#define JOB_FD(i)      (JOB_CHANNEL_FD + 1 + (i)) /* Further descriptors. */
+
 #define CHANNEL_CHUNK_BYTES ((size_t)256 * 1024)
 #define CHANNEL_BODY_MAX    ((size_t)16 << 20)
 
-/* jobs.h says which job uses which. */
+/* workers/image/jobs.h says which job uses which. */
 enum channel_type {
 	CHANNEL_FAILED, /* message_error. channel_receive returns it. */
 	CHANNEL_REQUEST,
