@@ -38,7 +38,14 @@ include master/local.mk
 include cli/local.mk
 include workers/local.mk
 include lab/local.mk
-include main/local.mk
+
+# main.c knows the entry of every process.
+bin_PROGRAMS += tripod
+tripod_SOURCES = main.c
+tripod_CPPFLAGS = $(cli_libcli_a_CPPFLAGS)
+tripod_LDADD = $(CLI_LIBS)
+$(tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
 include dist/local.mk
 include dist/monitoring/local.mk
 include tests/local.mk

@@ -219,7 +219,7 @@ $(tests_bench_etcdload_OBJECTS): | $(pb_c_h)
 # The program with bugs for marked objects: tests/lib/crashes/planted.sh.
 EXTRA_PROGRAMS += tests/e2e/planted/tripod
 tests_e2e_planted_tripod_CPPFLAGS = $(cli_libcli_a_CPPFLAGS)
-tests_e2e_planted_tripod_SOURCES = main/main.c tests/e2e/check/planted.c tests/e2e/check/planted.h \
+tests_e2e_planted_tripod_SOURCES = main.c tests/e2e/check/planted.c tests/e2e/check/planted.h \
 	tests/e2e/check/planted_api.c
 tests_e2e_planted_tripod_LDADD = $(CLI_LIBS)
 tests_e2e_planted_tripod_LDFLAGS = $(AM_LDFLAGS) \

@@ -38,7 +38,7 @@ SCRIPT_SUBJECTS = {
     "net/standby": ["agent/edge", "agent/network", "edge"],
     "net/": ["agent/network"],
     "volume/": ["agent/storage/volume", "agent/storage/csi"],
-    "install/": ["cli", "daemon", "health", "main", "lab", "workers"],
+    "install/": ["cli", "daemon", "health", "main.c", "lab", "workers"],
     "ctrl/resource-claims": ["sched"],
     "ctrl/scheduler": ["sched"],
     "ctrl/fencing": ["ctrl", "agent/node/fencing"],
