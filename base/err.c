@@ -68,6 +68,7 @@ struct err *err_errno(int eno, const char *fmt, ...)
 {
 	const char *description = strerrordesc_np(eno);
 	enum err_code code = ERR_IO;
+	struct err *e;
 	char *context;
 	char *message;
 	va_list args;
@@ -82,7 +83,9 @@ struct err *err_errno(int eno, const char *fmt, ...)
 	message = description != NULL ? mem_printf("%s: %s", context, description)
 				      : mem_printf("%s: error %d", context, eno);
 	free(context);
-	return err_make(code, message);
+	e = err_make(code, message);
+	e->eno = eno;
+	return e;
 }
 
 struct err *err_wrap(struct err *e, const char *fmt, ...)
@@ -98,6 +101,8 @@ struct err *err_wrap(struct err *e, const char *fmt, ...)
 	va_end(args);
 	outer = err_make(e->code, mem_printf("%s: %s", context, e->message));
 	free(context);
+	outer->cause = e->cause;
+	outer->eno = e->eno;
 	if (!e->is_static) {
 		outer->details = e->details;
 		outer->details_free = e->details_free;
@@ -105,6 +110,28 @@ struct err *err_wrap(struct err *e, const char *fmt, ...)
 	}
 	err_free(e);
 	return outer;
+}
+
+struct err *err_because(const struct cause *cause, struct err *e)
+{
+	if (e == NULL || cause == NULL)
+		return e;
+	if (e->is_static)
+		e = err_copy(e);
+	e->cause = cause;
+	return e;
+}
+
+struct err *err_copy(const struct err *e)
+{
+	struct err *copy;
+
+	if (e == NULL)
+		return NULL;
+	copy = err_make(e->code, mem_strdup(e->message));
+	copy->cause = e->cause;
+	copy->eno = e->eno;
+	return copy;
 }
 
 void err_free(struct err *e)

@@ -26,10 +26,15 @@ enum err_code {
 	ERR_CODE_COUNT
 };
 
+struct cause; /* base/cause/cause.h */
+
 struct err {
 	enum err_code code;
 	bool is_static;
 	char *message; /* NUL terminated UTF-8, owned unless is_static. */
+	/* What code decides by, instead of the message; err_wrap keeps both. */
+	const struct cause *cause; /* NULL = not known. */
+	int eno;                   /* The errno of err_errno, or 0. */
 	/* Details for the API's Status objects (api/machinery/status.h); err_wrap keeps them.
 	 * NULL = none. */
 	void *details;
@@ -67,6 +72,12 @@ struct err *err_errno(int eno, const char *fmt, ...) PRINTF_LIKE(2, 3) MUST_CHEC
 
 /* Takes `e`, returns an error with the same code and "<context>: <message>". NULL stays NULL. */
 struct err *err_wrap(struct err *e, const char *fmt, ...) PRINTF_LIKE(2, 3) MUST_CHECK;
+
+/* Takes `e`, and returns it with that cause in place of its own. A NULL of either changes nothing. */
+struct err *err_because(const struct cause *cause, struct err *e) MUST_CHECK;
+
+/* A new error with all but the details of `e`. NULL stays NULL. */
+struct err *err_copy(const struct err *e) MUST_CHECK;
 
 /* Frees an error. NULL and static errors are fine. */
 void err_free(struct err *e);

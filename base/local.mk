@@ -12,6 +12,12 @@ base_libbase_a_SOURCES = \
 	base/os/broker.c \
 	base/os/broker.h \
 	base/buf.c \
+	base/cause/cause.c \
+	base/cause/cause.h \
+	base/cause/causes.tbl \
+	base/cause/machines.tbl \
+	base/cause/pods.tbl \
+	base/cause/requests.tbl \
 	base/crash/journal.c \
 	base/crash/journal.h \
 	base/crash/record.c \

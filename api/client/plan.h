@@ -75,8 +75,9 @@ struct plan_op {
 
 	/* The result. If done is false, the operation was skipped. */
 	bool done;
-	enum err_code code; /* ERR_OK */
-	const char *reason; /* Status.reason */
+	enum err_code code;        /* ERR_OK */
+	const char *reason;        /* Status.reason */
+	const struct cause *cause; /* NULL = not known. */
 	const char *message;
 	/* GET, CREATE, UPDATE: the object in storage encoding, in the arena of the run. */
 	struct bytes answer;

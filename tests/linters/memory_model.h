@@ -45,6 +45,7 @@ static inline struct list *model_pop_front(struct list *head)
 #define err_new(...)         MODEL_FILLED(err_new(__VA_ARGS__))
 #define err_errno(...)       MODEL_FILLED(err_errno(__VA_ARGS__))
 #define err_wrap(e, ...)     model_err_wrap(e, err_wrap(NULL, __VA_ARGS__))
+#define err_because(c, e)    model_err_wrap(e, err_because(c, NULL))
 #define err_free(e)          model_err_free(e)
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
+#include "base/cause/cause.h"
 #include "base/sm.h"
 #include "tests/lib/test.h"
 
@@ -47,6 +48,35 @@ TEST(err, wrap_puts_each_context_in_front)
 	e = err_wrap(e, "cannot start");
 	CHECK_STR(e->message, "cannot start: cannot read 'a': no key 7");
 	CHECK_ERR(e, ERR_NOT_FOUND);
+}
+
+TEST(err, cause_and_errno_outlast_wrapping_and_copying)
+{
+	scoped_err struct err *e =
+		err_wrap(err_because(CAUSE(DiskFull), err_errno(EDQUOT, "a")), "b");
+	scoped_err struct err *copy = err_because(NULL, err_copy(e));
+
+	CHECK(copy->cause == CAUSE(DiskFull));
+	CHECK_INT(copy->eno, EDQUOT);
+	CHECK_STR(copy->message, "b: a: Disk quota exceeded");
+	CHECK(err_because(CAUSE(DiskFull), NULL) == NULL);
+}
+
+TEST(err, a_cause_does_not_change_a_static_error)
+{
+	static struct err full = ERR_STATIC(ERR_NO_SPACE, "full");
+	scoped_err struct err *e = err_because(CAUSE(DiskFull), &full);
+
+	CHECK(e->cause == CAUSE(DiskFull));
+	CHECK(full.cause == NULL);
+}
+
+TEST(err, causes_are_found_by_their_names)
+{
+	for (const struct cause *const *row = cause_table; *row != NULL; row++)
+		CHECK(cause_find(BYTES_STR(cause_name(*row))) == *row);
+	CHECK(cause_find(BYTES_STR(cause_name(NULL))) == NULL);
+	CHECK(cause_find(BYTES_STR("Disk")) == NULL);
 }
 
 TEST(err, wrap_of_success_is_success)
