@@ -4,7 +4,12 @@
  *
  * Work is counted and not timed, so that all runs and all masters serve the same objects. If a run still
  * hangs or grows over many objects, the crash counts against their namespace and not against the shared key.
+ *
+ * Earlier releases had no budgets, and what they served must stay served. So the first run on their table
+ * refuses nothing, and stores what each namespace cost as an allowance beside its budget.
+ * [fields: unchecked]
  */
+#include "api/machinery/codec/json.h"
 #include "base/limits.h"
 #include "ctrl/gateway/gateway.h"
 
@@ -13,12 +18,79 @@
 /* A namespace's part of BUDGET, by the number of whole budgets that the run has used. */
 static const size_t divisors[] = { 1, 1, 1, 4, 8, 32 };
 
+/* ---- allowances ---- */
+
+static const char *name_secret(struct gateway_run *r)
+{
+	return arena_printf(r->a, "%sallowances", r->table->prefix);
+}
+
+static bool has_table(struct gateway_run *r)
+{
+	struct cache_cursor at;
+
+	for (const struct cache_row *row =
+		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), GATEWAY_TABLE_NAMESPACE, &at);
+	     row != NULL; row = cache_next(&at))
+		if (gateway_is_of_table(r, row))
+			return true;
+	return false;
+}
+
+void gateway_read_allowances(struct gateway_run *r)
+{
+	const struct cache_row *row =
+		gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name_secret(r));
+	struct value *stored = ARENA_NEW(r->a, struct value);
+	scoped_err struct err *e = NULL;
+
+	if (!gateway_is_of_table(r, row)) {
+		r->measures_allowances = has_table(r);
+		return;
+	}
+	e = json_parse(r->a, value_bytes(value_path(gateway_read(r, row), "data.allowances")),
+		       stored);
+	if (e != NULL)
+		return;
+	json_numbers(stored);
+	r->allowances = stored;
+}
+
+/* A namespace loses its allowance with its last object, and needs none for half of the smallest budget. */
+void gateway_store_allowances(struct gateway_run *r)
+{
+	const char **names = arena_alloc(r->a, r->budgets.count * sizeof(*names));
+	struct value all = value_object(), *data = ARENA_NEW(r->a, struct value);
+	size_t pos = 0, count = 0;
+	struct bytes ns;
+	void *unused;
+
+	while (map_next(&r->budgets, &pos, &ns, &unused))
+		names[count++] = arena_text(r->a, ns);
+	qsort(names, count, sizeof(*names), text_compare);
+	for (size_t i = 0; i < count; i++) {
+		const struct budget *b = gateway_need_budget(r, names[i]);
+		const size_t amount = r->measures_allowances ? b->allowance_used : b->allowance;
+
+		if (amount > BUDGET / divisors[ARRAY_SIZE(divisors) - 1] / 2)
+			value_set(r->a, &all, names[i], value_int((int64_t)amount));
+	}
+	*data = value_object();
+	gateway_set_entry(r->a, data, "allowances", BYTES_STR(arena_json_text(r->a, &all)));
+	map_set(&r->copies, BYTES_STR(name_secret(r)), data);
+}
+
+/* ---- budgets ---- */
+
 struct budget *gateway_need_budget(struct gateway_run *r, const char *ns)
 {
 	struct budget *b = map_get(&r->budgets, BYTES_STR(ns));
 
 	if (b == NULL) {
 		b = ARENA_NEW(r->a, struct budget);
+		b->allowance = r->measures_allowances
+				       ? SIZE_MAX
+				       : (size_t)value_integer(value_get(r->allowances, ns));
 		map_set(&r->budgets, BYTES_STR(ns), b);
 	}
 	return b;
@@ -71,8 +143,12 @@ bool gateway_may_report(const struct gateway_run *r)
 bool gateway_spend(struct gateway_run *r, size_t cost)
 {
 	if (r->budget != NULL && gateway_may_report(r)) {
-		r->budget->spent += cost;
-		r->spent += cost;
+		const size_t covered = min(cost, r->budget->allowance - r->budget->allowance_used);
+
+		r->budget->allowance_used += covered;
+		r->allowances_used += covered;
+		r->budget->spent += cost - covered;
+		r->spent += cost - covered;
 	}
 	return gateway_check_budget(r) == NULL;
 }

@@ -3,11 +3,14 @@
  * step: closes the rules whose guards cannot be updated.
  *
  * If such a rule were left out, a rule with a shorter path would serve its requests without a guard. If the
- * route is too costly to read, its matches come from the stored table.
+ * route is too costly to read, its matches come from the stored table. These may be outdated or absent, so the
+ * other rules that lead to its namespace are closed too.
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
 #include "ctrl/gateway/gateway.h"
+
+#define EVERY_HOST "(every)" /* Not valid as a name. */
 
 static const struct cache_row *find_part(struct gateway_run *r, size_t number)
 {
@@ -87,16 +90,7 @@ static bool add_closed_rules(struct gateway_run *r, const struct route *route, s
 	return gateway_add_closed_record(r, route, record);
 }
 
-void gateway_close_route(struct gateway_run *r, const struct route *route, struct value *record)
-{
-	const bool is_complete =
-		gateway_may_report(r) && gateway_route_check(route->a, record) == NULL;
-
-	if (!is_complete || !add_closed_rules(r, route, record))
-		gateway_keep_closed(r, route);
-}
-
-void gateway_keep_closed(struct gateway_run *r, const struct route *route)
+static void keep_closed(struct gateway_run *r, const struct route *route)
 {
 	struct value record, listeners = value_list();
 	struct arena *a = route->a;
@@ -114,6 +108,138 @@ void gateway_keep_closed(struct gateway_run *r, const struct route *route)
 			value_append(a, &listeners, *listener);
 	value_set(a, &record, "listeners", listeners);
 	add_closed_rules(r, route, &record);
+}
+
+static bool may_have_guards(const struct cache_row *row)
+{
+	static const char *const types[] = { "\"ExtensionRef\"", "\"ExternalAuth\"" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
+		if (memmem(row->object.data, row->object.len, types[i], strlen(types[i])) != NULL)
+			return true;
+	return false;
+}
+
+static uint64_t hash_host(struct bytes ns, struct bytes host)
+{
+	return hash_bytes(ns) * 31 + hash_bytes(host);
+}
+
+/* Its requests would go to the same host, or to a wildcard above it. */
+static void note_missing(struct gateway_run *r, const struct route *route, const char *host)
+{
+	for (; host != NULL; host = gateway_host_parent(route->a, host)) {
+		const uint64_t key = hash_host(BYTES_STR(route->row->ns), BYTES_STR(host));
+
+		if (map_get_u64(&r->missing_guards, key) != NULL)
+			return;
+		map_set_u64(&r->missing_guards, key, (void *)route->row);
+		gateway_spend(r, GATEWAY_NAME_COST);
+	}
+}
+
+void gateway_close_route(struct gateway_run *r, const struct route *route, struct value *record)
+{
+	const bool is_complete =
+		gateway_may_report(r) && gateway_route_check(route->a, record) == NULL;
+
+	if (is_complete && add_closed_rules(r, route, record))
+		return;
+	keep_closed(r, route);
+	if (!may_have_guards(route->row))
+		return;
+	VALUE_FOR(listener, value_get(record, "listeners"))
+		VALUE_FOR(host, value_get(listener, "hosts"))
+			note_missing(r, route, value_cstr(route->a, host));
+}
+
+void gateway_close_unread_route(struct gateway_run *r, const struct route *route)
+{
+	keep_closed(r, route);
+	if (may_have_guards(route->row))
+		note_missing(r, route, EVERY_HOST);
+}
+
+/* ---- routes that could bypass a missing guard ---- */
+
+/* The route of this namespace whose requests the record could get; NULL = none. */
+static const struct cache_row *find_missing(struct gateway_run *r, struct bytes ns,
+					    const struct value *record)
+{
+	const struct cache_row *found =
+		map_get_u64(&r->missing_guards, hash_host(ns, BYTES_STR(EVERY_HOST)));
+
+	VALUE_FOR(listener, value_get(record, "listeners"))
+		VALUE_FOR(host, value_get(listener, "hosts"))
+			found = found
+					?: map_get_u64(&r->missing_guards,
+						       hash_host(ns, value_bytes(host)));
+	return found;
+}
+
+/* Finds the object of a record. False: it is of a kind that gets no HTTP requests. */
+static bool find_route(struct gateway_run *r, const struct value *record, struct route *route)
+{
+	char *kind = value_get_cstr(route->a, record, "name");
+	const char *ns = strsep(&kind, "/");
+	const char *name = strsep(&kind, " ");
+
+	route->kind = value_true(value_get(record, "grpc")) ? KIND_GRPC_ROUTE : KIND_HTTP_ROUTE;
+	if (kind != NULL && strcmp(kind, kind_name(route->kind)) == 0)
+		route->row = cache_get(reconcile_kind(r->rc, route->kind), ns, name);
+	return route->row != NULL;
+}
+
+static void close_bypass(struct gateway_run *r, const struct route *route, struct value *record)
+{
+	const struct cache_row *own = find_missing(r, BYTES_STR(route->row->ns), record),
+			       *cause = NULL;
+	struct value rules = value_list();
+	const char *text;
+
+	VALUE_FOR(rule, value_get(record, "rules")) {
+		const struct cache_row *missing = NULL;
+
+		VALUE_FOR(backend, value_get(value_get(rule, "guarded") ?: rule, "backends"))
+			if (missing == NULL)
+				missing =
+					own
+						?: find_missing(
+							   r, value_get_bytes(backend, "namespace"),
+							   record);
+		value_append(route->a, &rules,
+			     missing == NULL ? *rule : close_rule(route->a, rule));
+		cause = cause ?: missing;
+	}
+	if (cause == NULL)
+		return;
+	value_set(route->a, record, "rules", rules);
+	text = arena_printf(route->a,
+			    "its requests fail, since they could bypass a guard of the route "
+			    "%s/%s, which is not served",
+			    cause->ns, cause->name);
+	gateway_warn(r, route->row, route->kind, (struct fault){ "GuardNotServed", text });
+}
+
+void gateway_close_bypasses(struct gateway_run *r)
+{
+	for (size_t i = 0; i < GATEWAY_PARTS && r->missing_guards.count > 0; i++) {
+		scoped_free char *lines = mem_text(buf_bytes(&r->parts[i]));
+
+		buf_reset(&r->parts[i]);
+		for (char *rest = lines; rest != NULL;) {
+			scoped_arena a = { 0 };
+			struct route route = { .a = &a };
+			struct value record;
+
+			if (!parse_record(&a, strsep(&rest, "\n"), &record))
+				continue;
+			if (find_route(r, &record, &route))
+				close_bypass(r, &route, &record);
+			json_write(&r->parts[i], &record);
+			buf_add_byte(&r->parts[i], '\n');
+		}
+	}
 }
 
 /* ---- all routes ---- */

@@ -2,53 +2,129 @@
 /*
  * step: finds the hosts and guarded matches of a route whose requests go to an older object.
  *
- * This is only for the status. Nodes decide by the same rules (agent/network/ingress/gateway_sharing.c).
+ * This is only for the status. Nodes decide by the same rules (api/machinery/tripod/shared_hosts.h).
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
+#include "api/machinery/tripod/shared_hosts.h"
 #include "ctrl/gateway/gateway.h"
 
-/* The oldest Ingress of a host. */
-struct ingress_claim {
+struct host_owner {
 	const struct cache_row *row;
-	const char *namespaces; /* For ingress_namespaces_have. */
+	struct ingress_claim claim;
+};
+
+/* The oldest Ingresses whose default backend could serve unknown hosts. */
+struct fallbacks {
+	struct host_owner without_rules, with_rules;
 };
 
 /* ---- Ingresses ---- */
 
-static void add_claim(struct gateway_run *r, const char *host, struct ingress_claim *claim)
+static const struct host_owner *find_wildcard(struct gateway_run *r, const char *host)
 {
-	if (map_get(&r->ingress_hosts, BYTES_STR(host)) == NULL)
-		map_set(&r->ingress_hosts, BYTES_STR(arena_strdup(r->a, host)), claim);
+	const char *dot = strchr(host, '.');
+	scoped_free char *wildcard = dot == NULL ? NULL : mem_printf("*%s", dot);
+
+	return wildcard == NULL ? NULL : map_get(&r->ingress_hosts, BYTES_STR(wildcard));
 }
 
-static void read_ingress(struct gateway_run *r, const struct cache_row *row, void *data)
+static void add_ingress_host(struct gateway_run *r, const char *host, const struct host_owner *from)
+{
+	const struct host_owner *above = find_wildcard(r, host);
+	struct host_owner *owner;
+	scoped_arena a = { 0 };
+
+	if (map_get(&r->ingress_hosts, BYTES_STR(host)) != NULL ||
+	    (above != NULL && shared_host_excludes(&above->claim, from->row->ns)))
+		return;
+	owner = ARENA_NEW(r->a, struct host_owner);
+	*owner = *from;
+	owner->claim.name = arena_strdup(r->a, host);
+	map_set(&r->ingress_hosts, BYTES_STR(owner->claim.name), owner);
+	while ((host = gateway_host_parent(&a, host)) != NULL &&
+	       gateway_spend(r, GATEWAY_NAME_COST)) {
+		const uint64_t key = hash_bytes(BYTES_STR(host));
+
+		if (map_get_u64(&r->ingresses_below, key) != NULL)
+			break;
+		map_set_u64(&r->ingresses_below, key, owner);
+	}
+}
+
+static void note_fallback(struct fallbacks *f, const struct host_owner *owner, bool has_rules)
+{
+	struct host_owner *oldest = has_rules ? &f->with_rules : &f->without_rules;
+
+	if (oldest->row == NULL && (!has_rules || owner->claim.namespaces == NULL))
+		*oldest = *owner;
+}
+
+static void read_ingress(struct gateway_run *r, const struct cache_row *row, void *fallbacks)
 {
 	GATEWAY_WORK(row);
 	scoped_arena a = { 0 };
-	const struct value *ingress, *class;
+	struct host_owner owner = { .row = row, .claim.owner = { row->ns, row->created_s } };
+	const struct value *ingress, *class, *rules;
 	struct ingress_options options;
-	struct ingress_claim *claim;
 
 	if (!gateway_spend(r, row->object.len))
 		return;
 	ingress = cache_read_work(&a, &work);
 	if (!gateway_read_ingress(r, &a, ingress, &class, &options) || options.canary)
 		return;
-	claim = ARENA_NEW(r->a, struct ingress_claim);
-	claim->row = row;
-	claim->namespaces =
+	owner.claim.namespaces =
 		ingress_namespaces_read(r->a, ingress, INGRESS_HOST_NAMESPACES)
 			?: ingress_namespaces_read(r->a, class, INGRESS_HOST_NAMESPACES);
-	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
-		add_claim(r,
-			  value_empty(value_get(rule, "host")) ? "*"
-							       : value_get_cstr(&a, rule, "host"),
-			  claim);
+	rules = value_path(ingress, "spec.rules");
+	VALUE_FOR(rule, rules) {
+		const char *host = value_get_cstr(&a, rule, "host");
+
+		add_ingress_host(r, host[0] == '\0' ? "*" : host, &owner);
+	}
 	for (size_t i = 0; i < options.alias_count; i++)
-		add_claim(r, options.aliases[i], claim);
+		add_ingress_host(r, options.aliases[i], &owner);
+	if (value_path(ingress, "spec.defaultBackend") != NULL)
+		note_fallback(fallbacks, &owner, value_count(rules) > 0);
+}
+
+/* ---- listeners ---- */
+
+static uint64_t hash_port_host(const struct listener_port *port, const char *host)
+{
+	return hash_bytes(BYTES_STR(host)) + (uintptr_t)port;
+}
+
+static struct gateway_claim *add_gateway_host(struct gateway_run *r, const struct listener *l,
+					      const char *host)
+{
+	struct gateway_claim *claim = ARENA_NEW(r->a, struct gateway_claim);
+
+	*claim = (struct gateway_claim){
+		.name = arena_strdup(r->a, host),
+		.listener_host = l->host,
+		.is_exclusive =
+			!value_is(value_path(l->spec, "allowedRoutes.namespaces.from"), "All"),
+		.listener = { l->parent->row->ns, l->parent->row->created_s },
+	};
+	map_set_u64(&r->gateway_hosts, hash_port_host(l->port, host), claim);
+	return claim;
+}
+
+/* The most specific one that covers the host; NULL = none. */
+static struct gateway_claim *find_nearest(struct gateway_run *r, const struct listener_port *port,
+					  const char *host)
+{
+	struct gateway_claim *claim = NULL;
+	scoped_arena a = { 0 };
+
+	for (; host != NULL && claim == NULL; host = gateway_host_parent(&a, host)) {
+		gateway_spend(r, GATEWAY_STEP_COST);
+		claim = map_get_u64(&r->gateway_hosts, hash_port_host(port, host));
+	}
+	return claim;
 }
 
 static void find_shared_ports(struct gateway_run *r, const struct gateway *g)
@@ -62,11 +138,15 @@ static void find_shared_ports(struct gateway_run *r, const struct gateway *g)
 		g->ports[i]->is_shared = value_true(value_get(&record, "shared"));
 		r->memory->shares_ports |= g->ports[i]->is_shared;
 	}
+	for (size_t i = 0; i < g->listener_count; i++)
+		if (g->listeners[i]->served && g->listeners[i]->port->is_shared)
+			add_gateway_host(r, g->listeners[i], g->listeners[i]->host);
 }
 
 void gateway_read_ingresses(struct gateway_run *r)
 {
 	const enum controller_kind kind = KIND_INGRESS;
+	struct fallbacks fallbacks = { 0 };
 	const struct cache_row **rows;
 	size_t count;
 
@@ -76,7 +156,11 @@ void gateway_read_ingresses(struct gateway_run *r)
 	if (!r->memory->shares_ports)
 		return;
 	count = gateway_list(r, &kind, 1, &rows);
-	gateway_visit(r, rows, count, read_ingress, NULL);
+	gateway_visit(r, rows, count, read_ingress, &fallbacks);
+	if (fallbacks.without_rules.row != NULL)
+		add_ingress_host(r, "*", &fallbacks.without_rules);
+	else if (fallbacks.with_rules.row != NULL)
+		add_ingress_host(r, "*", &fallbacks.with_rules);
 }
 
 /* ---- routes ---- */
@@ -96,50 +180,70 @@ static const struct cache_row *need_first(struct gateway_run *r, uint64_t key,
 	return first ?: route->row;
 }
 
-static bool is_reserved(const struct listener *l, const struct cache_row *ingress,
-			const struct cache_row *route)
+/* Accepts NULL. */
+static bool gets_host(struct gateway_run *r, const struct listener_port *port,
+		      const struct host_owner *owner)
 {
-	const struct cache_row *parent = l->parent->row;
+	const struct gateway_claim *nearest;
+	enum host_verdict verdict;
 
-	if (strcmp(l->host, "*") == 0 ||
-	    value_is(value_path(l->spec, "allowedRoutes.namespaces.from"), "All"))
+	if (owner == NULL)
 		return false;
-	return ingress->created_s > parent->created_s && strcmp(ingress->ns, parent->ns) != 0 &&
-	       strcmp(ingress->ns, route->ns) != 0;
+	nearest = find_nearest(r, port, owner->claim.name);
+	verdict = nearest == NULL ? HOST_UNCONTESTED : shared_host_decide(&owner->claim, nearest);
+	return verdict == HOST_UNCONTESTED || verdict == HOST_OF_OLDER_INGRESS;
 }
 
-/* The Ingress with this host, or with a wildcard above it that excludes the namespace. */
-static const struct cache_row *find_ingress(struct gateway_run *r, const char *host, const char *ns)
+static const char *describe_loss(const struct route *route, const struct listener *l,
+				 const struct host_owner *owner, const char *host)
 {
-	const struct ingress_claim *claim = map_get(&r->ingress_hosts, BYTES_STR(host));
-	scoped_free char *wildcard = mem_printf("*%s", strchrnul(host, '.'));
-
-	if (claim != NULL)
-		return claim->row;
-	claim = map_get(&r->ingress_hosts, BYTES_STR(wildcard));
-	if (claim == NULL || claim->namespaces == NULL || strcmp(wildcard, "*") == 0)
-		return NULL;
-	if (strcmp(claim->row->ns, ns) == 0 || ingress_namespaces_have(claim->namespaces, ns))
-		return NULL;
-	return claim->row;
-}
-
-const char *gateway_claim_host(struct gateway_run *r, const struct route *route,
-			       const struct listener *l, const char *host)
-{
-	const struct cache_row *first, *ingress;
-
-	if (!l->port->is_shared)
-		return NULL;
-	first = need_first(r, hash_host(BYTES_STR(l->id), BYTES_STR(host)), route);
-	ingress = find_ingress(r, host, first->ns);
-	if (ingress == NULL || ingress->created_s > first->created_s ||
-	    is_reserved(l, ingress, first))
-		return NULL;
 	return arena_printf(
 		route->a,
-		"the older Ingress %s/%s serves %s at port %d, without the filters of this route",
-		ingress->ns, ingress->name, host, (int)l->number);
+		"the %sIngress %s/%s serves %s at port %d, without the filters of this route",
+		owner->row->created_s <= route->row->created_s ? "older " : "", owner->row->ns,
+		owner->row->name, host, (int)l->number);
+}
+
+void gateway_claim_host(struct gateway_run *r, const struct route *route, const struct listener *l,
+			const char *host)
+{
+	struct gateway_claim *claim = l->port->is_shared ? find_nearest(r, l->port, host) : NULL;
+
+	/* A name belongs to its most specific listener. */
+	if (claim == NULL || strcmp(claim->listener_host, l->host) != 0)
+		return;
+	if (strcmp(claim->name, host) != 0)
+		claim = add_gateway_host(r, l, host);
+	if (claim->route.ns == NULL)
+		claim->route = (struct host_user){ route->row->ns, route->row->created_s };
+}
+
+const char *gateway_check_host(struct gateway_run *r, const struct route *route,
+			       const struct listener *l, const char *host)
+{
+	const struct gateway_claim *claim =
+		l->port->is_shared ? find_nearest(r, l->port, host) : NULL;
+	const struct host_owner *owner = map_get(&r->ingress_hosts, BYTES_STR(host));
+
+	if (claim == NULL)
+		return NULL;
+	if (gets_host(r, l->port, owner))
+		return describe_loss(route, l, owner, host);
+	owner = find_wildcard(r, host);
+	if (gets_host(r, l->port, owner) && shared_host_is_kept(&owner->claim, claim))
+		return describe_loss(route, l, owner, host);
+	return NULL;
+}
+
+const char *gateway_check_wildcard(struct gateway_run *r, const struct route *route,
+				   const struct listener *l, const char *host)
+{
+	const struct host_owner *owner =
+		map_get_u64(&r->ingresses_below, hash_bytes(BYTES_STR(host)));
+
+	if (!l->port->is_shared || !gets_host(r, l->port, owner))
+		return NULL;
+	return describe_loss(route, l, owner, owner->claim.name);
 }
 
 /* Returns an older route with the same match for one of the hosts; NULL = none. */

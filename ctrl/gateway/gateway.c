@@ -44,14 +44,16 @@ void gateway_end_run(struct gateway_run *r)
 			       &r->users,         &r->middlewares,      &r->shares,
 			       &r->kept,          &r->unknown_policies, &r->budgets,
 			       &r->stored_routes, &r->ingress_hosts,    &r->first_routes,
-			       &r->admissions };
+			       &r->admissions,    &r->missing_guards,   &r->ingresses_below,
+			       &r->gateway_hosts };
 
 	free_verdicts(&r->memory->verdicts);
 	r->memory->verdicts = r->verdicts;
 	map_deinit(&r->memory->warnings);
 	r->memory->warnings = r->warnings;
 	r->memory->next_run_ms = r->rc->monotonic_ms +
-				 min(PAUSE_MS_MIN + r->spent / COST_PER_MS, (size_t)PAUSE_MS_MAX);
+				 min(PAUSE_MS_MIN + (r->spent + r->allowances_used) / COST_PER_MS,
+				     (size_t)PAUSE_MS_MAX);
 	for (size_t i = 0; i < ARRAY_SIZE(maps); i++)
 		map_deinit(maps[i]);
 	for (size_t i = 0; i < GATEWAY_PARTS; i++)
@@ -78,8 +80,10 @@ static void plan_statuses(struct gateway_run *r)
 static void plan_gateways(struct gateway_run *r, bool has_secrets)
 {
 	map_deinit(&r->memory->used);
-	if (has_secrets)
+	if (has_secrets) {
+		gateway_read_allowances(r);
 		gateway_reserve_ports(r);
+	}
 	gateway_read_parents(r);
 	gateway_read_policies(r);
 	gateway_read_ingresses(r);

@@ -14,6 +14,7 @@
 /* For gateway_spend: one pass of a loop, and each byte that all nodes must keep in memory. */
 #define GATEWAY_STEP_COST ((size_t)16)
 #define GATEWAY_COPY_COST ((size_t)3)
+#define GATEWAY_NAME_COST ((size_t)64) /* An entry in a map of hosts. */
 
 #define GATEWAY_KEY         "gateways"
 #define GATEWAY_CLOSING_KEY "outdated-guards"
@@ -110,6 +111,8 @@ struct table_part {
 /* What one namespace has used of a run. */
 struct budget {
 	size_t spent; /* Of LIMIT_GATEWAY_WORK. */
+	/* What its objects cost when the cluster got budgets. It is used before `spent` grows. */
+	size_t allowance, allowance_used;
 	size_t events, writes;
 	bool is_set_aside;
 };
@@ -139,11 +142,18 @@ struct gateway_run {
 	struct buf parts[GATEWAY_PARTS];
 	struct map shares; /* Namespace -> what it uses of the limits. */
 	size_t weight;
-	struct map budgets;       /* By namespace. */
-	struct budget *budget;    /* Pays for the present work; NULL = none does. */
-	size_t spent;             /* By all namespaces. */
-	struct map stored_routes; /* Name -> its line in the table. Filled on demand. */
-	struct map ingress_hosts; /* Host -> struct ingress_claim. */
+	struct map budgets;    /* By namespace. */
+	struct budget *budget; /* Pays for the present work; NULL = none does. */
+	size_t spent;          /* By all namespaces. */
+	size_t allowances_used;
+	bool measures_allowances;       /* A release without budgets has written the table. */
+	const struct value *allowances; /* As stored, by namespace. */
+	/* Hash of a namespace and host -> row of a route whose guards the table lacks. */
+	struct map missing_guards;
+	struct map stored_routes;   /* Name -> its line in the table. Filled on demand. */
+	struct map ingress_hosts;   /* Host -> struct host_owner. */
+	struct map ingresses_below; /* Hash of a wildcard -> the oldest of them that it covers. */
+	struct map gateway_hosts;   /* Hash of a shared port and host -> struct gateway_claim. */
 	/* Hash of a host or match of a listener -> row of its oldest route. */
 	struct map first_routes;
 	struct map kept; /* Rows of this controller's objects that are still needed. */
@@ -163,6 +173,10 @@ bool gateway_is_defined(const struct cache_kind *definitions, enum controller_ki
 
 /* ---- budget.c ---- */
 
+/* Call it before anything is spent. Both need the cache of Secrets. */
+void gateway_read_allowances(struct gateway_run *r);
+/* Adds their Secret to the copies. Call it when all objects are read. */
+void gateway_store_allowances(struct gateway_run *r);
 struct budget *gateway_need_budget(struct gateway_run *r, const char *ns);
 /* Calls `visit` for each row, at the cost of its namespace. */
 void gateway_visit(struct gateway_run *r, const struct cache_row *const *rows, size_t count,
@@ -270,7 +284,9 @@ const struct value *gateway_service_port(const struct value *service, int64_t nu
 /* For a route whose record was refused: its guarded matches answer 500. Changes the record. */
 void gateway_close_route(struct gateway_run *r, const struct route *route, struct value *record);
 /* The same for a route that cannot be read, with the matches that the table has. */
-void gateway_keep_closed(struct gateway_run *r, const struct route *route);
+void gateway_close_unread_route(struct gateway_run *r, const struct route *route);
+/* After all routes: closes the rules that could get the requests of guards that are not in the table. */
+void gateway_close_bypasses(struct gateway_run *r);
 /* Closes every rule in the table that has guards. */
 void gateway_plan_closing(struct gateway_run *r);
 
@@ -278,9 +294,15 @@ void gateway_plan_closing(struct gateway_run *r);
 
 /* Call it after the parents are read. */
 void gateway_read_ingresses(struct gateway_run *r);
-/* These return why another object gets the requests, or NULL. Call them for the oldest route first. */
-const char *gateway_claim_host(struct gateway_run *r, const struct route *route,
+/* Call the following for the oldest route first, and claim all its hosts before any is checked. */
+void gateway_claim_host(struct gateway_run *r, const struct route *route, const struct listener *l,
+			const char *host);
+/* These return why another object gets the requests, or NULL. */
+const char *gateway_check_host(struct gateway_run *r, const struct route *route,
 			       const struct listener *l, const char *host);
+/* For a name below the host. */
+const char *gateway_check_wildcard(struct gateway_run *r, const struct route *route,
+				   const struct listener *l, const char *host);
 /* Only rules with guards are reported. */
 const char *gateway_claim_matches(struct gateway_run *r, const struct route *route,
 				  const struct value *record);
@@ -298,6 +320,8 @@ void gateway_report_policies(struct gateway_run *r);
 
 extern const struct table_part gateway_table_part;
 const char *gateway_table_name(struct arena *a, const char *kind, const char *id);
+/* Whether the Secret is in the part of this controller. Accepts NULL. */
+bool gateway_is_of_table(struct gateway_run *r, const struct cache_row *row);
 void gateway_reserve_ports(struct gateway_run *r);
 /* The port of the nodes for a port of a Gateway; 0: none is left for its namespace. */
 uint16_t gateway_choose_port(struct gateway_run *r, const struct gateway *g, int64_t number);

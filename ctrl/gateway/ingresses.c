@@ -97,6 +97,8 @@ static void plan_ingresses(struct gateway_run *r, bool has_table)
 	const size_t count = gateway_list(r, &kind, 1, &rows);
 
 	map_deinit(&r->memory->used);
+	if (has_table)
+		gateway_read_allowances(r);
 	gateway_visit(r, rows, count, read_ingress, &records);
 	if (has_table)
 		gateway_plan_secrets(r, &records);

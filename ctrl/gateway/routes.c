@@ -109,10 +109,31 @@ const char *gateway_name_route(const struct route *route)
 			    kind_name(route->kind));
 }
 
+static void claim_hosts(struct gateway_run *r, const struct route *route,
+			const struct attachments *to)
+{
+	for (size_t i = 0; i < to->listener_count; i++) {
+		const struct listener *l = to->listeners[i];
+		const struct value hosts = l->served ? intersect_hosts(route, l) : value_list();
+
+		VALUE_FOR(host, &hosts)
+			gateway_claim_host(r, route, l, value_cstr(route->a, host));
+	}
+}
+
+static bool has_guards(const struct value *record)
+{
+	VALUE_FOR(rule, value_get(record, "rules"))
+		if (value_get(rule, "guarded") != NULL)
+			return true;
+	return false;
+}
+
 /* Notes what older objects take from the route. Returns whether Ingresses have all its hosts. */
 static bool find_conflicts(struct gateway_run *r, struct route *route, const struct attachments *to,
 			   const struct value *record)
 {
+	const bool is_guarded = has_guards(record);
 	size_t kept = 0, lost = 0;
 	const char *why;
 
@@ -121,13 +142,15 @@ static bool find_conflicts(struct gateway_run *r, struct route *route, const str
 		const struct value hosts = l->served ? intersect_hosts(route, l) : value_list();
 
 		VALUE_FOR(host, &hosts) {
-			why = gateway_claim_host(r, route, l, value_cstr(route->a, host));
-			if (why == NULL) {
-				kept++;
-			} else {
-				lost++;
+			const char *name = value_cstr(route->a, host);
+
+			why = gateway_check_host(r, route, l, name);
+			kept += why == NULL;
+			lost += why != NULL;
+			if (why == NULL && is_guarded)
+				why = gateway_check_wildcard(r, route, l, name);
+			if (why != NULL)
 				fault_note(&route->conflict, "HostnameConflict", why);
-			}
 		}
 	}
 	why = gateway_claim_matches(r, route, record);
@@ -160,6 +183,7 @@ static struct fault serve_route(struct gateway_run *r, struct route *route,
 		gateway_close_route(r, route, &record);
 		return (struct fault){ "UnsupportedValue", why };
 	}
+	claim_hosts(r, route, to);
 	if (find_conflicts(r, route, to, &record))
 		return route->conflict;
 	if (route->valid_rules == 0 && route->dropped.reason != NULL)
@@ -215,7 +239,7 @@ static void read_route(struct gateway_run *r, struct arena *a, const struct cach
 				     "NotServed",
 				     gateway_check_budget(r)
 					     ?: "the route is set aside, or cannot be decoded" });
-		gateway_keep_closed(r, &route);
+		gateway_close_unread_route(r, &route);
 		return;
 	}
 	json_numbers(object);
@@ -252,4 +276,5 @@ void gateway_read_routes(struct gateway_run *r)
 
 	arena_init(&a, 64 * 1024);
 	gateway_visit(r, rows, count, visit_route, &a);
+	gateway_close_bypasses(r);
 }

@@ -38,7 +38,7 @@ static bool has_own_prefix(const struct gateway_run *r, const char *name)
 	return bytes_has_prefix(BYTES_STR(name), BYTES_STR(r->table->prefix));
 }
 
-static bool is_of_table(struct gateway_run *r, const struct cache_row *row)
+bool gateway_is_of_table(struct gateway_run *r, const struct cache_row *row)
 {
 	return row != NULL && has_own_prefix(r, row->name) &&
 	       value_is(value_get(gateway_read(r, row), "type"), GATEWAY_TABLE_TYPE);
@@ -76,8 +76,9 @@ void gateway_reserve_ports(struct gateway_run *r)
 		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), GATEWAY_TABLE_NAMESPACE, &at);
 	     row != NULL; row = cache_next(&at)) {
 		const struct value *text =
-			is_of_table(r, row) ? value_path(gateway_read(r, row), "data.gateway")
-					    : NULL;
+			gateway_is_of_table(r, row)
+				? value_path(gateway_read(r, row), "data.gateway")
+				: NULL;
 		struct value record = value_null();
 		struct err *e = text == NULL ? NULL : json_parse(r->a, value_bytes(text), &record);
 
@@ -273,6 +274,8 @@ void gateway_plan_secrets(struct gateway_run *r, const struct value *records)
 	size_t pos = 0;
 	void *data;
 
+	if (value_member_count(records) > 0 || r->copies.count > 0)
+		gateway_store_allowances(r);
 	plan_group_begin(plan, false);
 	while (map_next(&r->copies, &pos, &name, &data))
 		plan_secret(r, arena_text(r->a, name), *(struct value *)data);
@@ -288,7 +291,7 @@ void gateway_plan_secrets(struct gateway_run *r, const struct value *records)
 	for (const struct cache_row *row =
 		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), GATEWAY_TABLE_NAMESPACE, &at);
 	     row != NULL; row = cache_next(&at))
-		if (is_of_table(r, row))
+		if (gateway_is_of_table(r, row))
 			gateway_plan_removal(r, row);
 	plan_group_end(plan);
 }

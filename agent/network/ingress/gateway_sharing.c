@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: a Gateway that has port 80 or 443 of the nodes shares it with Ingress.
- *
- * A host belongs to one of them with all its paths, so that neither can bypass the guards of the other. The more
- * specific name decides. Of equal names the older object gets the host, as among Ingresses. A listener without
- * routes leaves its name to an Ingress with the same name. Either side can reserve its names against newer objects
- * of other namespaces: a listener by allowedRoutes, an Ingress by tripod.io/host-namespaces.
  * [fields: unchecked]
  */
 #include "agent/network/ingress/gateway_routes_impl.h"
 #include "agent/network/ingress/hosts.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/shared_hosts.h"
 
 /* Returns the port of Ingress that fits the listeners; 0 = none. The CAs of clients would apply to all hosts. */
 static uint16_t find_shared_port(const struct gateway_maker *m, const struct gateway_port *port)
@@ -53,77 +49,57 @@ static void write_sources(struct gateway_maker *m, const struct gateway_port *po
 
 /* ---- hosts ---- */
 
-/* A route or listener that competes with Ingresses for a name. */
-struct rival {
-	const char *title, *ns;
-	int64_t created_s;
-};
-
 /* The table names a route "NAMESPACE/NAME KIND". */
-static struct rival describe_route(struct arena *a, const struct gateway_route *route)
+static const char *name_user(struct arena *a, const struct gateway_host *host)
 {
-	char *kind = arena_text(a, route->name);
-	const char *name = strsep(&kind, " ");
+	const char *name;
+	char *kind;
 
-	return (struct rival){ .title = arena_printf(a, "%s %s", kind ?: "route", name),
-			       .ns = arena_strndup(a, name, strcspn(name, "/")),
-			       .created_s = route->created_s };
-}
-
-static const struct value *find_owner(const struct gateway_listener *l)
-{
-	return value_get(value_get(l->port->record, "owners"), l->host);
-}
-
-static struct rival describe_listener(struct arena *a, const struct gateway_listener *l)
-{
-	const struct value *owner = find_owner(l);
-
-	return (struct rival){ .title = arena_printf(a, "Gateway %s",
-						     value_get_cstr(a, l->gateway, "name")),
-			       .ns = value_get_cstr(a, owner, "namespace"),
-			       .created_s = value_integer(value_get(owner, "created")) };
-}
-
-static struct rival describe_user(struct arena *a, const struct gateway_host *host)
-{
 	if (host->oldest == NULL)
-		return describe_listener(a, host->listener);
-	return describe_route(a, host->oldest);
+		return arena_printf(a, "Gateway %s",
+				    value_get_cstr(a, host->listener->gateway, "name"));
+	kind = arena_text(a, host->oldest->name);
+	name = strsep(&kind, " ");
+	return arena_printf(a, "%s %s", kind ?: "route", name);
 }
 
-static bool is_older(const struct ingress_row *row, const struct rival *rival)
+static struct gateway_claim describe_gateway_host(struct arena *a, const struct gateway_host *host)
+{
+	const struct gateway_listener *l = host->listener;
+	const struct value *owner = value_get(value_get(l->port->record, "owners"), l->host);
+	struct gateway_claim claim = {
+		.name = host->name,
+		.listener_host = l->host,
+		.is_exclusive = value_true(value_get(owner, "exclusive")),
+		.listener = { value_get_cstr(a, owner, "namespace"),
+			      value_integer(value_get(owner, "created")) },
+	};
+
+	if (host->oldest != NULL) {
+		char *name = arena_text(a, host->oldest->name);
+
+		claim.route = (struct host_user){ strsep(&name, "/"), host->oldest->created_s };
+	}
+	return claim;
+}
+
+static struct ingress_claim describe_ingress_host(const struct ingress_host *host)
 {
 	struct timestamp created = { 0 };
 
-	err_free(timestamp_parse(BYTES_STR(row->created), false, &created));
-	return created.seconds <= rival->created_s;
-}
-
-/* Whether the listener's allowedRoutes keep the Ingress from the names that this host covers. */
-static bool is_reserved(const struct gateway_host *host, const struct ingress_row *row)
-{
-	struct rival listener, user;
-	scoped_arena a = { 0 };
-
-	if (strcmp(host->name, "*") == 0 ||
-	    !value_true(value_get(find_owner(host->listener), "exclusive")))
-		return false;
-	listener = describe_listener(&a, host->listener);
-	user = describe_user(&a, host);
-	if (strcmp(row->ns, listener.ns) == 0 || strcmp(row->ns, user.ns) == 0)
-		return false;
-	if (strcmp(host->listener->host, "*") == 0)
-		return !is_older(row, &user);
-	return !is_older(row, &listener);
+	err_free(timestamp_parse(BYTES_STR(host->owner->created), false, &created));
+	return (struct ingress_claim){ .name = host->name,
+				       .owner = { host->owner->ns, created.seconds },
+				       .namespaces = ingress_row_namespaces(host->owner) };
 }
 
 static void report_kept(struct gateway_maker *m, const struct ingress_row *row,
-			const struct gateway_host *host, const struct rival *rival)
+			const struct gateway_host *host)
 {
 	ingress_problems_add(m->node->problems, row, "RuleConflict",
 			     "this Ingress keeps the host %s at port %u from the newer %s",
-			     host->name, host->listener->port->served->shared, rival->title);
+			     host->name, host->listener->port->served->shared,
+			     name_user(m->a, host));
 }
 
 /* Returns whether the Ingresses get their host, and reports conflicts. */
@@ -131,30 +107,31 @@ static bool admit_ingress_host(struct gateway_maker *m, const struct gateway_por
 			       const struct ingress_host *host)
 {
 	const struct gateway_host *nearest = gateway_find_host(m, port, host->name);
-	const struct ingress_row *row = host->owner ?: host->fallback;
+	const struct ingress_claim own = describe_ingress_host(host);
+	struct gateway_claim other;
 
-	if (row == NULL)
-		return false;
-	if (nearest != NULL && is_reserved(nearest, row)) {
-		ingress_problems_add(m->node->problems, row, "RuleConflict",
+	if (nearest == NULL)
+		return true;
+	other = describe_gateway_host(m->a, nearest);
+	switch (shared_host_decide(&own, &other)) {
+	case HOST_RESERVED:
+		ingress_problems_add(m->node->problems, host->owner, "RuleConflict",
 				     "the host %s is ignored at port %u: the Gateway %s reserves "
 				     "%s for its allowedRoutes",
 				     host->name, port->served->shared,
 				     value_get_cstr(m->a, nearest->listener->gateway, "name"),
 				     nearest->name);
 		return false;
-	}
-	if (nearest != NULL && nearest->oldest != NULL && strcmp(nearest->name, host->name) == 0) {
-		const struct rival rival = describe_route(m->a, nearest->oldest);
-
-		if (!is_older(row, &rival)) {
-			ingress_problems_add(
-				m->node->problems, row, "RuleConflict",
-				"the host %s is ignored at port %u: the older %s has it too",
-				host->name, port->served->shared, rival.title);
-			return false;
-		}
-		report_kept(m, row, nearest, &rival);
+	case HOST_OF_OLDER_ROUTE:
+		ingress_problems_add(m->node->problems, host->owner, "RuleConflict",
+				     "the host %s is ignored at port %u: the older %s has it too",
+				     host->name, port->served->shared, name_user(m->a, nearest));
+		return false;
+	case HOST_OF_OLDER_INGRESS:
+		report_kept(m, host->owner, nearest);
+		break;
+	case HOST_UNCONTESTED:
+		break;
 	}
 	return true;
 }
@@ -173,15 +150,16 @@ static void assign_gateway_host(struct gateway_maker *m, const struct gateway_ho
 	scoped_arena a = { 0 };
 	const char *wildcard = arena_printf(&a, "*%s", strchrnul(host->name, '.'));
 	const struct ingress_host *above = map_get(won, BYTES_STR(wildcard));
-	struct rival rival;
+	struct ingress_claim ingress;
+	struct gateway_claim own;
 
-	if (above == NULL || strcmp(wildcard, "*") == 0 ||
-	    map_get(&m->ceded, BYTES_STR(host->key)) != NULL)
+	if (above == NULL || map_get(&m->ceded, BYTES_STR(host->key)) != NULL)
 		return;
-	rival = describe_user(&a, host);
-	if (!ingress_host_excludes(above, rival.ns) || !is_older(above->owner, &rival))
+	ingress = describe_ingress_host(above);
+	own = describe_gateway_host(&a, host);
+	if (!shared_host_is_kept(&ingress, &own))
 		return;
-	report_kept(m, above->owner, host, &rival);
+	report_kept(m, above->owner, host);
 	cede_host(m, host->listener->port, host->name);
 }
 

@@ -337,7 +337,7 @@ static void add_row(struct maker *m, const struct ingress_row *row)
 				     "its requests get 503, since they could bypass a guard of the "
 				     "Ingress %s, which %s",
 				     (const char *)row->missing_guard->key.data,
-				     row->missing_guard->is_unreadable
+				     row->missing_guard->content != INGRESS_WHOLE
 					     ? "is set aside or cannot be decoded"
 					     : "exceeds the limit of paths");
 	if (!row->closed)

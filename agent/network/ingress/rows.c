@@ -10,6 +10,7 @@
 #include "agent/network/ingress/guards/missing.h"
 #include "agent/network/ingress/guards/reach.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/ingress_outline.h"
 #include "base/array.h"
 
 #define ROW_BYTES      512
@@ -51,6 +52,30 @@ static size_t path_count(const struct value *rules)
 	return n;
 }
 
+/* An expression may have caused the crash, so of those in an outline only the literal beginning is used. */
+static bool is_invalid(struct ingress_row *row, struct bytes path, bool exact)
+{
+	if (row->content == INGRESS_OUTLINE && ingress_options_pattern(&row->options, path, exact))
+		return true;
+	return ingress_options_check(&row->arena, &row->options, path, exact) != NULL;
+}
+
+/* The paths are left out, since they would be compiled. */
+static void read_outline_options(struct ingress_row *row, const struct value *ingress)
+{
+	struct value reduced = value_object(), rules = value_list();
+	struct arena *a = &row->arena;
+	struct value spec = value_copy(a, value_get(ingress, "spec"));
+
+	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
+		value_take(a, value_append(a, &rules, value_object()), rule, "host");
+	value_take(a, &reduced, ingress, "metadata");
+	value_set(a, &spec, "rules", rules);
+	value_set(a, &reduced, "spec", spec);
+	ingress_options_read(a, &reduced, &row->options);
+	row->options.guarded = true;
+}
+
 static void read_rule(struct ingress_row *row, const struct value *rule)
 {
 	const struct value *host = value_get(rule, "host"), *paths = value_path(rule, "http.paths");
@@ -71,7 +96,7 @@ static void read_rule(struct ingress_row *row, const struct value *rule)
 			.by_segments =
 				!value_is(value_get(v, "pathType"), "ImplementationSpecific"),
 			.pattern = ingress_options_pattern(&row->options, path, exact),
-			.invalid = ingress_options_check(a, &row->options, path, exact) != NULL,
+			.invalid = is_invalid(row, path, exact),
 			.backend = read_backend(a, value_get(v, "backend")),
 		};
 		ingress_reach_read_path(a, &row->options, &row->paths[row->path_count - 1]);
@@ -120,7 +145,11 @@ static struct ingress_row *read_row(const struct value *ingress)
 	row->first_address =
 		value_count(addresses) == 0 ? "" : value_get_cstr(a, value_at(addresses, 0), "ip");
 	row->namespaces = ingress_namespaces_read(a, ingress, INGRESS_HOST_NAMESPACES);
-	ingress_options_read(a, ingress, &row->options);
+	row->content = ingress_is_outline(ingress) ? INGRESS_OUTLINE : INGRESS_WHOLE;
+	if (row->content == INGRESS_OUTLINE)
+		read_outline_options(row, ingress);
+	else
+		ingress_options_read(a, ingress, &row->options);
 	row->own_option_count = row->options.count;
 	row->has_default = fallback != NULL;
 	row->fallback = read_backend(a, fallback);
@@ -181,7 +210,7 @@ void ingress_rows_put_unreadable(struct ingress_rows *r, const char *ns, const c
 	value_set_str(&a, meta, "namespace", ns);
 	value_set_str(&a, meta, "name", name);
 	row = read_row(&ingress);
-	row->is_unreadable = true;
+	row->content = INGRESS_UNREADABLE;
 	ingress_rows_remove(r, row->key);
 	map_set(&r->rows, row->key, row);
 }
@@ -280,8 +309,16 @@ static void complete_options(struct ingress_row *row, const struct ingress_class
 		add_option(row, "ssl", "1");
 	if (row->guards != NULL)
 		add_option(row, "guards", row->guards);
-	else if (row->options.middlewares != NULL)
+	else if (row->options.middlewares != NULL || row->content == INGRESS_OUTLINE)
 		add_option(row, "closed", "1");
+}
+
+static bool is_ours(const struct ingress_rows *r, const struct ingress_row *row)
+{
+	const struct ingress_class *ingress_class = map_get(&r->classes, row->ingress_class);
+
+	return ingress_class != NULL ? ingress_class->ours
+				     : ingress_class_is_ours(row->ingress_class, NULL);
 }
 
 static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
@@ -291,8 +328,7 @@ static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
 	complete_options(row, ingress_class);
 	row->detects_https = ingress_class != NULL && ingress_class->detects_https;
 	row->class_namespaces = ingress_class == NULL ? NULL : ingress_class->namespaces;
-	return ingress_class != NULL ? ingress_class->ours
-				     : ingress_class_is_ours(row->ingress_class, NULL);
+	return is_ours(r, row);
 }
 
 /* If two Ingresses define the same path, the older one is used. */
@@ -400,7 +436,8 @@ static void close_bypasses(struct ingress_rows *r, struct arena *a,
 		if (left_out[i]->options.guarded)
 			ingress_missing_add(&missing, left_out[i]);
 	MAP_FOR(const struct ingress_row, row, &r->rows)
-		if (row->is_unreadable)
+		if (row->content == INGRESS_UNREADABLE ||
+		    (row->content == INGRESS_OUTLINE && is_ours(r, row)))
 			ingress_missing_add(&missing, row);
 	MAP_FOR(struct ingress_row, row, &r->rows) {
 		row->missing_guard = ingress_missing_find(&missing, row);
@@ -418,7 +455,7 @@ size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct aren
 	size_t count = 0, kept;
 
 	MAP_FOR(struct ingress_row, row, &r->rows)
-		if (apply_class(r, row) && !row->is_unreadable)
+		if (apply_class(r, row) && row->content != INGRESS_UNREADABLE)
 			list[count++] = row;
 	if (count > 0)
 		qsort(list, count, sizeof(const struct ingress_row *), older_first);

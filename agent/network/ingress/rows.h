@@ -44,6 +44,12 @@ enum ingress_standing {
 	INGRESS_CHANGED, /* Since it was refused. */
 };
 
+enum ingress_content {
+	INGRESS_WHOLE,
+	INGRESS_OUTLINE,    /* It is set aside, and its paths answer 503. */
+	INGRESS_UNREADABLE, /* Only its key is known. */
+};
+
 struct ingress_row {
 	struct arena arena;
 	struct bytes key; /* "ns/name" */
@@ -69,8 +75,8 @@ struct ingress_row {
 	size_t own_option_count;
 	/* The steps of its Middlewares, borrowed for one update (guards/table.h). NULL = not known. */
 	const char *guards;
-	bool was_awaited;   /* Its steps have arrived once, or did not in time. */
-	bool is_unreadable; /* Only its key is known. */
+	bool was_awaited; /* Its steps have arrived once, or did not in time. */
+	enum ingress_content content;
 	/* An Ingress that is not served, and whose guard this one could bypass. Set by ingress_rows_served. */
 	const struct ingress_row *missing_guard;
 	enum ingress_standing standing;

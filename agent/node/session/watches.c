@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "agent/node/session/session_impl.h"
 #include "api/client/crashed_objects.h"
+#include "api/machinery/tripod/ingress_outline.h"
 #include "api/client/rest.h"
 #include "api/machinery/metadata.h"
 
@@ -118,6 +119,8 @@ static void handle_refusal(struct watch *w, int status, struct bytes body)
 
 /* ---- Objects that crash the agent ---- */
 
+#define ACTOR_OUTLINE "the agent's reader of hosts and paths"
+
 /* The owners of these watches do what is safe with an object that they cannot decode. */
 static bool may_set_aside(const struct object_work *object)
 {
@@ -144,7 +147,20 @@ static void on_relist(struct loop_timer *t)
 	queue_request(w);
 }
 
-/* An object that is set aside arrives without its content. */
+/* This is other work, so that an outline that also crashes the agent is left out in turn. */
+static bool deliver_outline(struct watch *w, const struct object_work *object,
+			    struct client_event *event)
+{
+	WORK(work, ACTOR_OUTLINE, object_work_describe, object, NULL);
+	scoped_buf outline = { 0 };
+
+	if (!work_is_set_aside(&work))
+		ingress_outline_write(object->stored, &outline);
+	event->object = BYTES(arena_dup(&w->arena, outline.data, outline.len), outline.len);
+	return deliver_event(w, event);
+}
+
+/* An object that is set aside arrives without its content, an Ingress as its outline. Neither can be kept. */
 static bool deliver_as_work(struct watch *w, struct client_event *event)
 {
 	const struct client_target *kind = &w->watch->target;
@@ -160,6 +176,8 @@ static bool deliver_as_work(struct watch *w, struct client_event *event)
 		event->object.len = 0;
 		if (!loop_timer_active(&w->relist))
 			loop_timer_start(&w->relist, RELIST_MS);
+		if (event->type == CLIENT_PUT && strcmp(object.resource, "ingresses") == 0)
+			return deliver_outline(w, &object, event);
 	}
 	return deliver_event(w, event);
 }

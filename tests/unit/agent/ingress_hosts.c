@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/ingress/hosts: which rules apply when Ingresses share a host, and in what order. */
 #include "agent/network/ingress/hosts.h"
+#include "api/machinery/tripod/ingress_outline.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
@@ -19,12 +20,10 @@ struct object {
 	const char *ns, *host, *paths, *annotations;
 };
 
-static void put_object(struct ingress_rows *rows, struct arena *a, const struct object *o,
-		       size_t age)
+static struct value make_object(struct arena *a, const struct object *o, size_t age)
 {
 	static const char backend[] = "{'service':{'name':'s','port':{'number':80}}}";
 	const char *paths = "", *fallback = "", *rules = "";
-	struct value v;
 
 	for (const char *c = o->paths; *c != '\0'; c += strspn(c, " ")) {
 		int len = (int)strcspn(c, " "), exact = *c == '=';
@@ -40,13 +39,20 @@ static void put_object(struct ingress_rows *rows, struct arena *a, const struct 
 	}
 	if (o->host != NULL)
 		rules = arena_printf(a, "{'host':'%s','http':{'paths':[%s]}}", o->host, paths);
-	v = proxy_world_json(
+	return proxy_world_json(
 		a,
 		arena_printf(
 			a,
 			"{'metadata':{'namespace':'%s','name':'i%zu','creationTimestamp':'%05zu','"
 			"annotations':{%s}},'spec':{%s'ingressClassName':'tripod','rules':[%s]}}",
 			o->ns, age, age, o->annotations, fallback, rules));
+}
+
+static void put_object(struct ingress_rows *rows, struct arena *a, const struct object *o,
+		       size_t age)
+{
+	const struct value v = make_object(a, o, age);
+
 	ingress_rows_put(rows, &v);
 }
 
@@ -306,6 +312,36 @@ TEST(ingress_rows, no_ingress_replaces_a_guard_that_is_not_served)
 		put_object(&rows, &a, &guard, 1);
 		CHECK_INT(ingress_rows_served(&rows, 100, &a, &list, &left_out), 2);
 		CHECK(!is_closed(list[0]));
+		ingress_rows_deinit(&rows);
+	}
+}
+
+TEST(ingress_rows, an_ingress_that_is_set_aside_keeps_its_requests_from_other_teams)
+{
+	static const struct {
+		struct object own, other;
+		const char *want;
+	} pairs[] = {
+		{ { "a", "h", "/x", GUARD }, { "b", "h", "/ /x/y", "" }, "h: a/x/ b/; !b" },
+		{ { "a", "h", "/x/[0-9]", REGEX }, { "b", "h", "/", "" }, "h: a/x/(closed) b/" },
+		{ { "a", "h", "/x", ONLY("") }, { "b", "h", "/", "" }, "h: a/x/; !b" },
+		{ { "a", "h", "/x", CLIENTS }, { "b", "h", "/", "" }, "h: a/x/ b/ clients" },
+		{ { "a", "h", "/x", NGINX("server-alias", "g") },
+		  { "b", NULL, "*", "" },
+		  "h: a/x/; g: a/x/; *: b*" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+		scoped_arena a = { 0 };
+		const struct value whole = make_object(&a, &pairs[i].own, 0);
+		const struct value outline = ingress_outline_make(&a, &whole);
+		struct ingress_rows rows = { 0 };
+
+		ingress_rows_put(&rows, &outline);
+		put_object(&rows, &a, &pairs[i].other, 1);
+		CHECK_STR(describe_hosts(&rows, &a), pairs[i].want);
+		CHECK(is_closed(map_get(&rows.rows, BYTES_STR("a/i0"))));
+		CHECK(!is_closed(map_get(&rows.rows, BYTES_STR("b/i1"))));
 		ingress_rows_deinit(&rows);
 	}
 }

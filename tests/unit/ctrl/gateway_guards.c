@@ -52,6 +52,8 @@ static const char *state_of(struct fixture *f, const char *path)
 {
 	if (fixture_table_has(f, arena_printf(&f->a, "%s\"}}],\"guarded\"", path)))
 		return "guarded";
+	if (fixture_table_has(f, arena_printf(&f->a, "%s\"}}],\"backends\"", path)))
+		return "open";
 	return fixture_table_has(f, arena_printf(&f->a, "%s\"}}]}", path)) ? "closed" : "absent";
 }
 
@@ -98,6 +100,105 @@ TEST(gateway, costly_guards_close_only_the_newest_routes_of_their_namespace)
 	fixture_end(&f);
 }
 
+/* Earlier releases write the same table without that Secret. */
+static void remove_allowances(struct fixture *f, const char *name)
+{
+	CHECK(fixture_get(f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name) != NULL);
+	fixture_store(f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name, BYTES(NULL, 0));
+	fixture_settle(f);
+}
+
+static void put_routes(struct fixture *f, const char *ns, int first, int last)
+{
+	for (int i = first; i <= last; i++) {
+		const char *name = arena_printf(&f->a, "r%d", i);
+
+		put_route(f, ns, name, name, 2000 + i);
+	}
+	fixture_settle(f);
+}
+
+TEST(gateway, routes_from_before_budgets_stay_served_and_cost_others_nothing)
+{
+	struct fixture f;
+
+	begin_guards(&f);
+	put_costly_middleware(&f, "a");
+	put_costly_middleware(&f, "b");
+	put_routes(&f, "a", 0, 39);
+	CHECK_STR(state_of(&f, "/a-r39"), "closed");
+	remove_allowances(&f, "tripod-gateway-allowances");
+	put_routes(&f, "a", 40, 52);
+	put_routes(&f, "b", 60, 72);
+	CHECK_STR(state_of(&f, "/a-r47"), "guarded");
+	CHECK_STR(state_of(&f, "/a-r52"), "closed");
+	CHECK_STR(state_of(&f, "/b-r67"), "guarded");
+	CHECK_STR(state_of(&f, "/b-r72"), "closed");
+	fixture_end(&f);
+}
+
+/* Its path is "/NAME". */
+static void put_open_route(struct fixture *f, const char *ns, const char *name, const char *host,
+			   const char *backend_ns)
+{
+	fixture_put(f, KIND_HTTP_ROUTE, ns, name,
+		    arena_printf(&f->a,
+				 "spec: {parentRefs: [{name: g, namespace: a}], hostnames: [%s], "
+				 "rules: [{matches: [{path: {type: PathPrefix, value: /%s}}], "
+				 "backendRefs: [{name: web, port: 80, namespace: %s}]}]}",
+				 host, name, backend_ns));
+}
+
+/* Its expressions exceed the budget by far. */
+static void put_costly_route(struct fixture *f, const char *rest)
+{
+	scoped_buf list = { 0 };
+
+	for (int i = 0; i < 2600; i++)
+		buf_add_str(&list, "{path: {type: RegularExpression, value: '(a){2}'}},");
+	fixture_put(f, KIND_HTTP_ROUTE, "a", "costly",
+		    arena_printf(&f->a,
+				 "metadata: {" CREATED "}\n"
+				 "spec: {parentRefs: [{name: g}], hostnames: [h.test], "
+				 "rules: [{matches: [%.*s], %s}]}",
+				 2000, BYTES_ARGS(list), rest));
+}
+
+TEST(gateway, no_route_replaces_a_guard_far_beyond_the_budget)
+{
+	static const struct {
+		const char *ns, *name, *host, *backend_ns, *if_hosts_are_known, *if_unread;
+	} others[] = {
+		{ "a", "same", "h.test", "a", "closed", "closed" },
+		{ "a", "wildcard", "'*.test'", "a", "closed", "closed" },
+		{ "a", "any", "", "a", "closed", "closed" },
+		{ "a", "apart", "g.test", "a", "open", "closed" },
+		{ "b", "granted", "h.test", "a", "closed", "closed" },
+		{ "b", "foreign", "h.test", "b", "open", "open" },
+	};
+	struct fixture f;
+
+	begin_guards(&f);
+	fixture_put(&f, KIND_REFERENCE_GRANT, "a", "grant",
+		    "spec: {from: [{group: " GATEWAY_GROUP
+		    ", kind: HTTPRoute, namespace: b}], to: [{kind: Service}]}");
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		put_open_route(&f, others[i].ns, others[i].name, others[i].host,
+			       others[i].backend_ns);
+	put_costly_route(&f, GUARD ", " WEB);
+	fixture_settle(&f);
+	CHECK(strstr(f.events, "bypass a guard of the route a/costly") != NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		CHECK_STR(state_of(&f, others[i].name), others[i].if_hosts_are_known);
+	put_costly_route(&f, WEB);
+	fixture_settle(&f);
+	CHECK_STR(state_of(&f, "same"), "open");
+	put_routes(&f, "a", 1, 1);
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		CHECK_STR(state_of(&f, others[i].name), others[i].if_unread);
+	fixture_end(&f);
+}
+
 TEST(middleware, costly_guards_close_only_the_newest_ingresses_of_their_namespace)
 {
 	struct fixture f;
@@ -111,6 +212,8 @@ TEST(middleware, costly_guards_close_only_the_newest_ingresses_of_their_namespac
 	fixture_settle(&f);
 	CHECK(has_steps(&f, "a-i0") && !has_steps(&f, "a-i14") && has_steps(&f, "b-i"));
 	CHECK(strstr(f.events, "too costly") != NULL);
+	remove_allowances(&f, "tripod-guards-allowances");
+	CHECK(has_steps(&f, "a-i14"));
 	fixture_end(&f);
 }
 
@@ -248,9 +351,21 @@ TEST(gateway, an_allow_list_needs_the_addresses_of_clients)
 	fixture_end(&f);
 }
 
+static const char lost[] = "Accepted:HostnameConflict Conflicted:HostnameConflict";
+
+static void share_port(struct fixture *f, int port)
+{
+	fixture_put(f, KIND_SERVICE, "a", "g-tripod",
+		    arena_printf(&f->a,
+				 "metadata: {labels: {tripod.io/gateway: 'true'}, "
+				 "finalizers: [tripod.io/load-balancer]}\n"
+				 "status: {loadBalancer: {ingress: [{ip: 10.0.0.1, "
+				 "ipMode: Proxy, ports: [{port: %d, protocol: TCP}]}]}}",
+				 port));
+}
+
 TEST(gateway, a_route_reports_the_object_that_takes_its_requests)
 {
-	static const char lost[] = "Accepted:HostnameConflict Conflicted:HostnameConflict";
 	static const struct {
 		int shared_port;
 		const char *ns, *host;
@@ -266,13 +381,7 @@ TEST(gateway, a_route_reports_the_object_that_takes_its_requests)
 	begin_guards(&f);
 	put_route(&f, "a", "r", "r", 2000);
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		fixture_put(&f, KIND_SERVICE, "a", "g-tripod",
-			    arena_printf(&f.a,
-					 "metadata: {labels: {tripod.io/gateway: 'true'}, "
-					 "finalizers: [tripod.io/load-balancer]}\n"
-					 "status: {loadBalancer: {ingress: [{ip: 10.0.0.1, "
-					 "ipMode: Proxy, ports: [{port: %d, protocol: TCP}]}]}}",
-					 cases[i].shared_port));
+		share_port(&f, cases[i].shared_port);
 		put_ingress(&f, cases[i].ns, "i", cases[i].host, cases[i].year);
 		CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), cases[i].faults);
 		fixture_store(&f, KIND_INGRESS, cases[i].ns, "i", BYTES(NULL, 0));
@@ -281,4 +390,49 @@ TEST(gateway, a_route_reports_the_object_that_takes_its_requests)
 	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), "Conflicted:MatchConflict");
 	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "older", "parents"), "");
 	fixture_end(&f);
+}
+
+TEST(gateway, a_route_reports_losses_by_wildcards_and_default_backends)
+{
+	static const char partly[] = "Conflicted:HostnameConflict";
+	static const struct {
+		const char *hosts, *rule;
+		const char *older, *newer; /* Hosts of Ingresses. older NULL: a default backend. */
+		const char *oldest_route, *faults;
+	} cases[] = {
+		{ "", GUARD, NULL, "x", "y", lost },
+		{ "h.test", GUARD, NULL, "x", "y", "" },
+		{ "", GUARD, "h.test", "x", "y", partly },
+		{ "'*.test'", GUARD, "a.h.test", "x", "y", partly },
+		{ "'*.test'", GUARD, "x", "h.test", "y", partly },
+		{ "'*.test'", WEB, "h.test", "x", "y", "" },
+		{ "h.test, g.test", GUARD, "h.test", "x", "y", partly },
+		{ "h.test", GUARD, "*.test", "h.test", "y", lost },
+		{ "h.test", GUARD, "*.test", "x", "'*.test'", "" },
+		{ "h.test", GUARD, "h.test", "x", "h.test", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct fixture f;
+
+		begin_guards(&f);
+		share_port(&f, 80);
+		put_open_route(&f, "a", "oldest", cases[i].oldest_route, "a");
+		if (cases[i].older != NULL)
+			put_ingress(&f, "b", "older", cases[i].older, 1999);
+		else
+			fixture_put(&f, KIND_INGRESS, "b", "older",
+				    "spec: {ingressClassName: tripod, defaultBackend: {service: "
+				    "{name: web}}}");
+		put_ingress(&f, "b", "newer", cases[i].newer, 2001);
+		fixture_put(
+			&f, KIND_HTTP_ROUTE, "a", "r",
+			arena_printf(
+				&f.a,
+				"metadata: {" CREATED "}\n"
+				"spec: {parentRefs: [{name: g}], hostnames: [%s], rules: [{%s}]}",
+				2000, cases[i].hosts, cases[i].rule));
+		CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), cases[i].faults);
+		fixture_end(&f);
+	}
 }

@@ -36,7 +36,7 @@ static void add_host(struct ingress_missing *m, const struct ingress_row *row, c
 
 void ingress_missing_add(struct ingress_missing *m, const struct ingress_row *row)
 {
-	add_host(m, row, row->is_unreadable ? EVERY_HOST : DEFAULT_BACKEND);
+	add_host(m, row, row->content == INGRESS_UNREADABLE ? EVERY_HOST : DEFAULT_BACKEND);
 	if (count_names(row) > 0)
 		add_host(m, row, "*");
 	for (size_t i = 0; i < count_names(row); i++) {

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Divides the hosts at a port that a Gateway shares with Ingress. Agents route by these rules, and the
+ * controller of Gateways reports by them. Pure.
+ */
+#ifndef API_MACHINERY_TRIPOD_SHARED_HOSTS_H
+#define API_MACHINERY_TRIPOD_SHARED_HOSTS_H
+
+#include "base/mem.h"
+
+struct host_user {
+	const char *ns;
+	int64_t created_s;
+};
+
+/* A host with its oldest Ingress. */
+struct ingress_claim {
+	const char *name;
+	struct host_user owner;
+	const char *namespaces; /* For ingress_namespaces_have; NULL: it excludes none. */
+};
+
+/* The hostname of a listener or of its routes. */
+struct gateway_claim {
+	const char *name, *listener_host;
+	bool is_exclusive; /* The listener does not admit all namespaces. */
+	struct host_user listener;
+	struct host_user route; /* The oldest; zeroed if there is none. */
+};
+
+enum host_verdict {
+	HOST_UNCONTESTED,      /* The Ingress gets it. */
+	HOST_OF_OLDER_INGRESS, /* The same, although a route has that name. */
+	HOST_OF_OLDER_ROUTE,
+	HOST_RESERVED, /* By the allowedRoutes of the listener. */
+};
+/* nearest: the most specific one that covers the host of the Ingress. */
+enum host_verdict shared_host_decide(const struct ingress_claim *ingress,
+				     const struct gateway_claim *nearest);
+bool shared_host_excludes(const struct ingress_claim *ingress, const char *ns);
+/* Whether an Ingress that has got its wildcard also gets this name, which is one label below. */
+bool shared_host_is_kept(const struct ingress_claim *wildcard, const struct gateway_claim *below);
+
+#endif
