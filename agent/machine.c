@@ -207,7 +207,7 @@ static void open_ingress(struct machine *m)
 					  .keys = c->keys,
 					  .setup = &m->setup,
 					  .meter = m->meter,
-					  .pods = network_pods(m->network),
+					  .policies = network_policies(m->network),
 					  .dir = join_path(m, c->keys->dir, "ingress"),
 					  .v6 = network_keys_address(c->keys, true) != NULL });
 }

@@ -892,6 +892,11 @@ struct pod_network *network_bridge_pods(struct network *n)
 	return network_ready(n, NULL) && network_has_own_bridge(n) ? attach_pods(n->attach) : NULL;
 }
 
+struct policies *network_policies(struct network *n)
+{
+	return n->policies;
+}
+
 static bool range_has(const char *text, const struct ip *ip)
 {
 	struct cidr range;

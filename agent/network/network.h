@@ -73,6 +73,8 @@ void network_reconfigure(struct network *n, const struct config_agent *keys);
 struct pod_network *network_pods(struct network *n);
 /* The same without NetworkPolicies. NULL unless the network is ready and has Tripod's bridge. */
 struct pod_network *network_bridge_pods(struct network *n);
+/* NULL if the agent does not enforce NetworkPolicies. */
+struct policies *network_policies(struct network *n);
 /* Whether it is the InternalIP of a node, or in the range of a node's pods or of the Services. */
 bool network_is_in_cluster(const struct network *n, const struct ip *ip);
 

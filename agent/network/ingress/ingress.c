@@ -140,7 +140,8 @@ static void set_listeners(struct ingress *i, bool http, bool https, bool gateway
 	    (l->http == http && l->https == https && l->gateways == gateways))
 		return;
 	*l = (struct proxy_listeners){ http, https, gateways };
-	policies_set_listeners(i->config.pods, *l);
+	if (i->config.policies != NULL)
+		policies_set_listeners(i->config.policies, *l);
 }
 
 static bool can_bind(uint16_t port)

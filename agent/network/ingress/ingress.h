@@ -23,7 +23,7 @@ struct ingress_config {
 	struct setup *setup; /* Learns when the Ingress is missing. */
 	const struct services *services;
 	struct traffic_meter *meter;
-	struct pod_network *pods; /* Its NetworkPolicies learn where HAProxy listens. */
+	struct policies *policies; /* They learn where HAProxy listens; may be NULL. */
 	/* Both are borrowed until closed. At least one port of Ingress must be set. */
 	const struct config_agent *keys;
 	const char *dir;

@@ -513,13 +513,8 @@ void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t http
 	p->https_port = https;
 }
 
-void policies_set_listeners(struct pod_network *pods, struct proxy_listeners listeners)
+void policies_set_listeners(struct policies *p, struct proxy_listeners listeners)
 {
-	struct policies *p;
-
-	if (pods->ops->stop != stop_requests)
-		return;
-	p = container_of(pods, struct policies, network);
 	p->rows.ingress_ports[0] = listeners.http ? p->http_port : 0;
 	p->rows.ingress_ports[1] = listeners.https ? p->https_port : 0;
 	p->rows.has_gateways = listeners.gateways;

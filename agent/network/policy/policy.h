@@ -27,8 +27,7 @@ void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t http
 struct proxy_listeners {
 	bool http, https, gateways;
 };
-/* Has no effect unless `pods` is a result of policies_pods. */
-void policies_set_listeners(struct pod_network *pods, struct proxy_listeners listeners);
+void policies_set_listeners(struct policies *p, struct proxy_listeners listeners);
 /* Registers a pod that was connected by an earlier run. */
 void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
 			  const struct ip *ips, size_t count);
