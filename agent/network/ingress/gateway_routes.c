@@ -309,6 +309,7 @@ static void attach_route(struct gateway_maker *m, struct matches *list,
 			 const struct gateway_route *route, const struct value *attachment)
 {
 	struct gateway_listener *l = map_get(&m->listeners, value_get_bytes(attachment, "id"));
+	const struct value closed = value_object();
 
 	if (l == NULL)
 		return;
@@ -317,13 +318,16 @@ static void attach_route(struct gateway_maker *m, struct matches *list,
 
 		VALUE_FOR(name, value_get(attachment, "hosts")) {
 			struct gateway_host *host = need_host(m, l, value_cstr(m->a, name));
+			struct gateway_rule used = rule;
 
 			if (host == NULL)
 				continue;
 			if (host->oldest == NULL)
 				host->oldest = route;
+			if (gateway_bypasses_ingress(m, host, route, record))
+				used = gateway_write_rule(m, l, &route->record, &closed);
 			VALUE_FOR(match, value_get(record, "matches"))
-				add_match(m, list, host, match, rule);
+				add_match(m, list, host, match, used);
 		}
 	}
 }

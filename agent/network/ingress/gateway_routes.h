@@ -7,6 +7,7 @@
 #define AGENT_NETWORK_INGRESS_GATEWAY_ROUTES_H
 
 #include "agent/network/ingress/gateway_rows.h"
+#include "agent/network/ingress/guards/missing.h"
 #include "agent/network/ingress/routes.h"
 #include "api/machinery/tripod/gateway_table.h"
 
@@ -20,6 +21,8 @@ struct gateway_node {
 	uint16_t http_port, https_port;    /* Of Ingress; 0 = none. */
 	struct certificate_list issued;    /* By ACME. Their files are among those of the routes. */
 	struct ingress_problems *problems; /* Of Ingresses; needed only if the routes have any. */
+	const struct ingress_missing
+		*missing; /* From ingress_missing_add_for_routes; NULL = none. */
 };
 
 /* routes: from ingress_routes_make. What is added is in the arena, and refers to the rows. Returns why something

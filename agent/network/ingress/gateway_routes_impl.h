@@ -82,6 +82,9 @@ const char *gateway_write_match(struct gateway_maker *m, const struct value *mat
 /* Decides whether the port is also served at a port of Ingress, and which hosts Ingresses get there. Call it when
  * all routes are attached. */
 void gateway_share_port(struct gateway_maker *m, struct gateway_port *port);
+/* Whether a rule could pass requests to the namespace of a guarded Ingress that is not served. Reports that. */
+bool gateway_bypasses_ingress(struct gateway_maker *m, const struct gateway_host *host,
+			      const struct gateway_route *route, const struct value *rule);
 /* Replaces the certificates of a shared port for the hosts of Ingresses. */
 void gateway_share_certificates(struct gateway_maker *m, const struct gateway_port *port,
 				struct certificate_list *list, const char **fallback);

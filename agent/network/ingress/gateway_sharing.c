@@ -202,6 +202,30 @@ void gateway_share_port(struct gateway_maker *m, struct gateway_port *port)
 	assign_hosts(m, port);
 }
 
+bool gateway_bypasses_ingress(struct gateway_maker *m, const struct gateway_host *host,
+			      const struct gateway_route *route, const struct value *rule)
+{
+	const struct ingress_missing *missing = m->node->missing;
+
+	if (missing == NULL || missing->hosts.count == 0 ||
+	    !value_true(value_get(host->listener->port->record, "shared")))
+		return false;
+	VALUE_FOR(backend, value_get(value_get(rule, "guarded") ?: rule, "backends")) {
+		scoped_free char *ns = mem_text(value_get_bytes(backend, "namespace"));
+		const struct ingress_row *row =
+			ingress_missing_find_for_route(missing, ns, host->name);
+
+		if (row == NULL)
+			continue;
+		ingress_problems_add(m->node->problems, row, "GuardNotServed",
+				     "requests of the route %.*s fail, since they could bypass a "
+				     "guard of this Ingress, which is not served",
+				     BYTES_ARGS(route->name));
+		return true;
+	}
+	return false;
+}
+
 /* ---- certificates ---- */
 
 static bool belongs_to_ingress(struct gateway_maker *m, const struct gateway_port *port,

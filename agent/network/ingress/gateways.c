@@ -199,7 +199,8 @@ static const char *find_system_authorities(void)
 }
 
 void ingress_gateways_add(struct ingress_gateways *g, bool runs,
-			  const struct certificate_list *issued, struct ingress_problems *problems,
+			  const struct certificate_list *issued,
+			  const struct ingress_missing *missing, struct ingress_problems *problems,
 			  struct ingress_routes *routes)
 {
 	const struct gateway_node node = { .services = g->config->services,
@@ -208,6 +209,7 @@ void ingress_gateways_add(struct ingress_gateways *g, bool runs,
 					   .http_port = (uint16_t)g->config->keys->ingress_http,
 					   .https_port = (uint16_t)g->config->keys->ingress_https,
 					   .issued = *issued,
+					   .missing = missing,
 					   .problems = problems };
 
 	if (!runs)

@@ -30,7 +30,8 @@ void ingress_gateways_adopt(struct ingress_gateways *g);
 bool ingress_gateways_are_known(const struct ingress_gateways *g);
 /* Adds the Gateways to the routes, and reports what cannot be served. runs: HAProxy does. */
 void ingress_gateways_add(struct ingress_gateways *g, bool runs,
-			  const struct certificate_list *issued, struct ingress_problems *problems,
+			  const struct certificate_list *issued,
+			  const struct ingress_missing *missing, struct ingress_problems *problems,
 			  struct ingress_routes *routes);
 /* The last routes were loaded. */
 void ingress_gateways_loaded(struct ingress_gateways *g);

@@ -23,6 +23,7 @@
 #include "agent/network/ingress/certificates.h"
 #include "agent/network/ingress/config_log.h"
 #include "agent/network/ingress/gateways.h"
+#include "agent/network/ingress/guards/missing.h"
 #include "agent/network/ingress/guards/table.h"
 #include "agent/network/ingress/haproxy.h"
 #include "agent/network/ingress/headers.h"
@@ -272,6 +273,7 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 {
 	struct ingress_problems problems = { .a = &i->arena };
 	struct ingress_secrets secrets = i->certificates.secrets;
+	struct ingress_missing missing = { .a = &i->arena };
 	struct ingress_acme acme;
 
 	ingress_acme_read(&i->arena, &i->gateways.rows, &acme);
@@ -296,8 +298,10 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 			    &i->headers.config_maps, &problems, ret);
 	ingress_process_keep_features(&i->process, ret);
 	ingress_acme_add_files(&i->arena, &acme, ret);
-	ingress_gateways_add(&i->gateways, ingress_haproxy_runs(i->haproxy), &acme.uses, &problems,
-			     ret);
+	ingress_missing_add_for_routes(&missing, &i->rows, rows + count, left_out);
+	ingress_gateways_add(&i->gateways, ingress_haproxy_runs(i->haproxy), &acme.uses, &missing,
+			     &problems, ret);
+	ingress_missing_deinit(&missing);
 	ingress_routes_drop_unused(ret);
 	ingress_config_log_add_pods(&i->arena, &i->settings, i->config.services, ret);
 	ingress_acme_deinit(&acme);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Ingresses that may have a guard and are not served, and the Ingresses that would get their requests. Pure. */
+/* Ingresses that may have a guard and are not served, and the objects that would get their requests. Pure. */
 #ifndef AGENT_NETWORK_INGRESS_GUARDS_MISSING_H
 #define AGENT_NETWORK_INGRESS_GUARDS_MISSING_H
 
@@ -14,5 +14,11 @@ void ingress_missing_add(struct ingress_missing *m, const struct ingress_row *ro
 /* Returns an added row whose requests `row` could get; NULL = none. */
 const struct ingress_row *ingress_missing_find(const struct ingress_missing *m,
 					       const struct ingress_row *row);
+
+/* The same for routes, whose wildcards cover any number of labels. left_out: from ingress_rows_served. */
+void ingress_missing_add_for_routes(struct ingress_missing *m, const struct ingress_rows *all,
+				    const struct ingress_row *const *left_out, size_t count);
+const struct ingress_row *ingress_missing_find_for_route(const struct ingress_missing *m,
+							 const char *ns, const char *host);
 
 #endif

@@ -17,6 +17,8 @@ struct fixture {
 	struct map trials, busy;
 	struct gateway_rows rows;
 	struct ingress_routes routes;
+	struct ingress_missing missing;
+	struct ingress_problems problems;
 	const char *problem;
 };
 
@@ -43,7 +45,10 @@ static void put_route(struct fixture *f, int created, const char *host, const ch
 
 static const char *make_file(struct fixture *f, const char *name)
 {
-	const struct gateway_node node = { .services = &f->world.services, .busy_ports = &f->busy };
+	const struct gateway_node node = { .services = &f->world.services,
+					   .busy_ports = &f->busy,
+					   .missing = &f->missing,
+					   .problems = &f->problems };
 
 	f->routes = (struct ingress_routes){ 0 };
 	f->problem = gateway_routes_add(&f->world.arena, &f->rows, &node, &f->routes);
@@ -55,7 +60,9 @@ static const char *make_file(struct fixture *f, const char *name)
 
 static void begin(struct fixture *f)
 {
-	*f = (struct fixture){ .rows.trials = &f->trials };
+	*f = (struct fixture){ .rows.trials = &f->trials,
+			       .missing.a = &f->world.arena,
+			       .problems.a = &f->world.arena };
 	proxy_world_init(&f->world, "10.96.0.10");
 	proxy_world_put(&f->world,
 			"{'metadata':{'namespace':'n','name':'web'},'spec':{'ports':[{'name':'t','"
@@ -69,6 +76,8 @@ static void end(struct fixture *f)
 {
 	gateway_rows_deinit(&f->rows);
 	map_deinit(&f->busy);
+	ingress_missing_deinit(&f->missing);
+	ingress_problems_deinit(&f->problems);
 	proxy_world_deinit(&f->world);
 }
 
@@ -98,6 +107,51 @@ TEST(gateway, a_host_belongs_to_its_most_specific_listener)
 	CHECK_STR(make_file(&f, "gateway-prefix.map"),
 		  "1/ gateway_n:web:80:http;HTTPRoute/n/r2;2;1\n");
 	end(&f);
+}
+
+TEST(gateway, no_route_replaces_a_guarded_ingress_that_is_not_served)
+{
+	static const struct {
+		const char *shared, *ns, *route_host;
+		enum ingress_content content;
+		bool is_closed;
+	} cases[] = {
+		{ "true", "n", "a.b.c", INGRESS_WHOLE, true },
+		{ "true", "n", "*.c", INGRESS_WHOLE, true },
+		{ "true", "n", "x.b.c", INGRESS_WHOLE, false },
+		{ "true", "n", "x.b.c", INGRESS_UNREADABLE, true },
+		{ "true", "other", "*", INGRESS_UNREADABLE, false },
+		{ "false", "n", "*", INGRESS_UNREADABLE, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const char *host = "a.b.c";
+		const struct ingress_row row = { .key = BYTES_STR("n/i"),
+						 .ns = cases[i].ns,
+						 .hosts = &host,
+						 .host_count = 1,
+						 .options.guarded = true };
+		const struct ingress_row *left_out = &row;
+		struct ingress_rows all = { 0 };
+		struct fixture f;
+
+		begin(&f);
+		put(&f, "g", "gateway",
+		    arena_printf(&f.world.arena,
+				 PORT("'shared':%s,'listeners':[{'id':'any','protocol':'http','"
+				      "host':'*'}]"),
+				 cases[i].shared));
+		put_route(&f, 1, cases[i].route_host, "'matches':[{" ROOT "}]," WEB);
+		if (cases[i].content == INGRESS_UNREADABLE)
+			ingress_rows_put_unreadable(&all, cases[i].ns, "i");
+		ingress_missing_add_for_routes(&f.missing, &all, &left_out,
+					       cases[i].content == INGRESS_WHOLE);
+		CHECK_INT(strstr(make_file(&f, "gateway-prefix.map"), ":web:") == NULL,
+			  cases[i].is_closed);
+		CHECK_INT(f.problems.count, cases[i].is_closed);
+		end(&f);
+		ingress_rows_deinit(&all);
+	}
 }
 
 TEST(gateway, matches_are_ordered_by_conditions_and_then_by_age)
