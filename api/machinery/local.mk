@@ -216,6 +216,10 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/gateway_table.h \
 	api/machinery/tripod/helm_chart.c \
 	api/machinery/tripod/helm_chart.h \
+	api/machinery/tripod/hosts/ingress_outline.c \
+	api/machinery/tripod/hosts/ingress_outline.h \
+	api/machinery/tripod/hosts/shared_hosts.c \
+	api/machinery/tripod/hosts/shared_hosts.h \
 	api/machinery/tripod/image_sharing.h \
 	api/machinery/tripod/ingress_class.c \
 	api/machinery/tripod/ingress_class.h \
@@ -226,8 +230,6 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/ingress_options_auth.c \
 	api/machinery/tripod/ingress_options_clients.c \
 	api/machinery/tripod/ingress_options_impl.h \
-	api/machinery/tripod/ingress_outline.c \
-	api/machinery/tripod/ingress_outline.h \
 	api/machinery/tripod/ingress_path.c \
 	api/machinery/tripod/ingress_path.h \
 	api/machinery/tripod/ingress_service.c \
@@ -241,8 +243,6 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/loss.h \
 	api/machinery/tripod/proxy_health.c \
 	api/machinery/tripod/proxy_health.h \
-	api/machinery/tripod/shared_hosts.c \
-	api/machinery/tripod/shared_hosts.h \
 	api/machinery/tripod/traffic.c \
 	api/machinery/tripod/test_pod.h \
 	api/machinery/tripod/traffic.h \

@@ -2,13 +2,13 @@
 /*
  * step: finds the hosts and guarded matches of a route whose requests go to an older object.
  *
- * This is only for the status. Nodes decide by the same rules (api/machinery/tripod/shared_hosts.h).
+ * This is only for the status. Nodes use the same functions (shared_hosts.h).
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
-#include "api/machinery/tripod/shared_hosts.h"
+#include "api/machinery/tripod/hosts/shared_hosts.h"
 #include "ctrl/gateway/gateway.h"
 
 struct host_owner {

@@ -6,7 +6,7 @@
 #include "agent/network/ingress/gateway_routes_impl.h"
 #include "agent/network/ingress/hosts.h"
 #include "api/machinery/timestamp.h"
-#include "api/machinery/tripod/shared_hosts.h"
+#include "api/machinery/tripod/hosts/shared_hosts.h"
 
 /* Returns the port of Ingress that fits the listeners; 0 = none. The CAs of clients would apply to all hosts. */
 static uint16_t find_shared_port(const struct gateway_maker *m, const struct gateway_port *port)

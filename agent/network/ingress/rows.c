@@ -10,7 +10,7 @@
 #include "agent/network/ingress/guards/missing.h"
 #include "agent/network/ingress/guards/reach.h"
 #include "api/machinery/metadata.h"
-#include "api/machinery/tripod/ingress_outline.h"
+#include "api/machinery/tripod/hosts/ingress_outline.h"
 #include "base/array.h"
 
 #define ROW_BYTES      512

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "agent/node/session/session_impl.h"
 #include "api/client/crashed_objects.h"
-#include "api/machinery/tripod/ingress_outline.h"
+#include "api/machinery/tripod/hosts/ingress_outline.h"
 #include "api/client/rest.h"
 #include "api/machinery/metadata.h"
 

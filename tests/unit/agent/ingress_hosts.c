@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/ingress/hosts: which rules apply when Ingresses share a host, and in what order. */
 #include "agent/network/ingress/hosts.h"
-#include "api/machinery/tripod/ingress_outline.h"
+#include "api/machinery/tripod/hosts/ingress_outline.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"

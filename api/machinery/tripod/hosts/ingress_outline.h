@@ -3,8 +3,8 @@
  * The outline of an Ingress has only what decides which requests it gets. It replaces an Ingress that has
  * crashed the agent, so that these requests are refused and reach no other Ingress or route. Pure.
  */
-#ifndef API_MACHINERY_TRIPOD_INGRESS_OUTLINE_H
-#define API_MACHINERY_TRIPOD_INGRESS_OUTLINE_H
+#ifndef API_MACHINERY_TRIPOD_HOSTS_INGRESS_OUTLINE_H
+#define API_MACHINERY_TRIPOD_HOSTS_INGRESS_OUTLINE_H
 
 #include "api/machinery/value.h"
 

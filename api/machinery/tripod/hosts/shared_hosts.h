@@ -3,8 +3,8 @@
  * Divides the hosts at a port that a Gateway shares with Ingress. Agents route by these rules, and the
  * controller of Gateways reports by them. Pure.
  */
-#ifndef API_MACHINERY_TRIPOD_SHARED_HOSTS_H
-#define API_MACHINERY_TRIPOD_SHARED_HOSTS_H
+#ifndef API_MACHINERY_TRIPOD_HOSTS_SHARED_HOSTS_H
+#define API_MACHINERY_TRIPOD_HOSTS_SHARED_HOSTS_H
 
 #include "base/mem.h"
 

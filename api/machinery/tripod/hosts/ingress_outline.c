@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: reduces an Ingress to its outline. */
-#include "api/machinery/tripod/ingress_outline.h"
+#include "api/machinery/tripod/hosts/ingress_outline.h"
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
@@ -9,6 +9,7 @@
 
 #define MARK "(outline)" /* The API refuses this key, so no user can set it. */
 
+/* [fields: unchecked] */
 static struct value select_annotations(struct arena *a, const struct value *ingress)
 {
 	static const char *const keys[] = {

@@ -6,7 +6,7 @@
  * routes leaves its name to an Ingress with the same name. Either side can reserve its names against newer objects
  * of other namespaces: a listener by allowedRoutes, an Ingress by tripod.io/host-namespaces.
  */
-#include "api/machinery/tripod/shared_hosts.h"
+#include "api/machinery/tripod/hosts/shared_hosts.h"
 
 #include "api/machinery/tripod/ingress_class.h"
 
