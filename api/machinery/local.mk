@@ -229,6 +229,10 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/gateway_table.h \
 	api/machinery/tripod/helm_chart.c \
 	api/machinery/tripod/helm_chart.h \
+	api/machinery/tripod/hosts/ingress_outline.c \
+	api/machinery/tripod/hosts/ingress_outline.h \
+	api/machinery/tripod/hosts/shared_hosts.c \
+	api/machinery/tripod/hosts/shared_hosts.h \
 	api/machinery/tripod/image_sharing.h \
 	api/machinery/tripod/ingress_class.c \
 	api/machinery/tripod/ingress_class.h \
