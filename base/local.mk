@@ -16,6 +16,8 @@ base_libbase_a_SOURCES = \
 	base/cause/cause.h \
 	base/cause/causes.tbl \
 	base/cause/machines.tbl \
+	base/cause/match.c \
+	base/cause/match.h \
 	base/cause/pods.tbl \
 	base/cause/requests.tbl \
 	base/crash/journal.c \

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* base/err.h: codes, context, ownership. */
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <sys/wait.h>
 
-#include "base/cause/cause.h"
+#include "base/cause/match.h"
 #include "base/sm.h"
 #include "tests/lib/test.h"
 
@@ -77,6 +78,29 @@ TEST(err, causes_are_found_by_their_names)
 		CHECK(cause_find(BYTES_STR(cause_name(*row))) == *row);
 	CHECK(cause_find(BYTES_STR(cause_name(NULL))) == NULL);
 	CHECK(cause_find(BYTES_STR("Disk")) == NULL);
+}
+
+/* Each number is another word of these three letters. */
+static void spell(unsigned number, const char *letters, char *out)
+{
+	for (; number > 0; number = (number - 1) / 3)
+		*out++ = letters[(number - 1) % 3];
+	*out = '\0';
+}
+
+TEST(err, all_short_patterns_of_causes_match_as_with_fnmatch)
+{
+	char pattern[8], text[8];
+	const struct cause_pattern rows[] = { { pattern, CAUSE(DiskFull) }, { 0 } };
+
+	for (unsigned p = 0; p < 364; p++) {
+		spell(p, "ab*", pattern);
+		for (unsigned t = 0; t < 121; t++) {
+			spell(t, "aBc", text);
+			CHECK((cause_match(rows, text) != NULL) ==
+			      (fnmatch(pattern, text, FNM_CASEFOLD) == 0));
+		}
+	}
 }
 
 TEST(err, wrap_of_success_is_success)
