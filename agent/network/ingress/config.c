@@ -108,11 +108,17 @@ static const char once_filter[] = "\t.if feature(LUA)\n"
 				  "\t.endif\n"
 				  "\thttp-after-response set-var(txn.answered) bool(true)\n";
 
-/* A pod may close an idle connection just when a request arrives, which nobody may then repeat. Upgrades have
- * this header already, and NTLM authenticates a connection. */
+/*
+ * A pod may close an idle connection just when a request arrives, which nobody may then repeat. The header spares
+ * the pod a reset after its response. But a pod that refuses a large body would then close without reading it, and
+ * its response would be lost. Upgrades have the header already, and NTLM authenticates a connection.
+ */
 static const char no_idle_connections[] =
-	"\thttp-request set-header Connection close unless { req.fhdr(Connection) -m found } || "
-	"{ req.fhdr(Authorization) -m beg -i ntlm nego }\n";
+	"\tdefault-server " INGRESS_NO_IDLE_CONNECTIONS "\n"
+	"\tacl stays_open req.fhdr(Connection) -m found\n"
+	"\tacl stays_open req.fhdr(Authorization) -m beg -i ntlm nego\n"
+	"\thttp-request set-header Connection close if !stays_open "
+	"{ req.hdr_val(Content-Length) le 16384 } || !stays_open { method DELETE }\n";
 
 /* noreuseport: otherwise other programs on the node could bind the same ports and receive part
  * of the connections. The next HAProxy process inherits the sockets. */
@@ -305,8 +311,9 @@ static void write_ingress_frontend(const struct ingress_settings *s,
 		if (https)
 			buf_printf(out,
 				   "\tbind %s:%d%s ssl crt-list " INGRESS_CERTIFICATE_LIST
-				   " alpn h2,http/1.1\n",
-				   address, (int)s->keys->ingress_https, only);
+				   " alpn %s\n",
+				   address, (int)s->keys->ingress_https, only,
+				   ingress_config_alpn(s));
 	}
 	begin_requests(s, "%[dst_port]", out);
 	ingress_config_other_paths(out);

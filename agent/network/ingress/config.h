@@ -14,6 +14,12 @@ struct ingress_settings {
 	unsigned user_id, group_id; /* User and group of the HAProxy process. */
 };
 
+/* For a listener of HTTPS. HAProxy takes the first of these protocols that a client offers. */
+static inline const char *ingress_config_alpn(const struct ingress_settings *s)
+{
+	return s->keys->ingress_prefer_http1 ? "http/1.1,h2" : "h2,http/1.1";
+}
+
 /* With zeroed slots, the text is all that commands cannot change. */
 void ingress_config_write(const struct ingress_settings *settings,
 			  const struct ingress_routes *routes, const struct ingress_slots *slots,

@@ -74,12 +74,13 @@ static void write_inner_address(const struct ingress_settings *s, const struct i
 	buf_printf(out, "abns@%s-%s-%u", s->logins, https ? "https" : "tls", p->number);
 }
 
-static void write_tls(const struct ingress_port *p, bool https, struct buf *out)
+static void write_tls(const struct ingress_settings *s, const struct ingress_port *p, bool https,
+		      struct buf *out)
 {
 	buf_printf(out, " ssl crt-list gateway-%s.list", p->name);
 	if (!https)
 		return;
-	buf_add_str(out, " alpn h2,http/1.1");
+	buf_printf(out, " alpn %s", ingress_config_alpn(s));
 	if (p->clients != NULL)
 		buf_printf(out, " ca-file %s verify %s", p->clients,
 			   p->any_client ? "optional ca-ignore-err all crt-ignore-err all"
@@ -115,7 +116,7 @@ static void write_binds(const struct ingress_settings *s, const struct ingress_p
 		return;
 	buf_printf(&options, " name %s", p->name);
 	if (tls)
-		write_tls(p, http, &options);
+		write_tls(s, p, http, &options);
 	if (tls && needs_names(p)) {
 		buf_add_str(out, "\tbind ");
 		write_inner_address(s, p, http, out);

@@ -828,23 +828,34 @@ static void put_service(struct fixture *f, const char *ips)
 			     (const char *)endpoints.data));
 }
 
-/* The lines of the commands, with "b" for the backend. Its copy must get the same ones. */
+/* The lines of the commands, with "b" for the backend. Its copy must get the same ones, but keeps no
+ * idle connections. */
 static const char *update_slots(struct fixture *f, struct ingress_slots *slots, uint64_t now_ms)
 {
 	struct ingress_commands commands = { 0 };
-	scoped_buf text = { 0 }, copy = { 0 };
+	scoped_buf text = { 0 }, copy = { 0 }, want = { 0 };
 
 	CHECK(ingress_slots_are_enough(slots, &f->routes, &f->world.services));
 	ingress_slots_assign(slots, &f->routes, now_ms);
 	ingress_slots_update(slots, &f->world.services, now_ms, &commands);
 	for (size_t i = 0; i < commands.count; i++) {
 		const char *line = commands.items[i].line, *server = strchr(line, '/');
+		const char *idle = strstr(line, "pool-max-conn");
 
-		if (server != NULL)
-			buf_printf(strstr(line, INGRESS_ONCE_SUFFIX "/") != NULL ? &copy : &text,
-				   "%.12s%s\n", line, server);
+		if (server == NULL)
+			continue;
+		if (strstr(line, INGRESS_ONCE_SUFFIX "/") != NULL) {
+			buf_printf(&copy, "%.12s%s\n", line, server);
+			continue;
+		}
+		buf_printf(&text, "%.12s%s\n", line, server);
+		if (idle == NULL)
+			buf_printf(&want, "%.12s%s\n", line, server);
+		else
+			buf_printf(&want, "%.12s%.*spool-max-conn 0\n", line, (int)(idle - server),
+				   server);
 	}
-	CHECK(bytes_eq(buf_bytes(&text), buf_bytes(&copy)));
+	CHECK(bytes_eq(buf_bytes(&want), buf_bytes(&copy)));
 	ingress_commands_deinit(&commands);
 	return arena_text(&f->world.arena, buf_bytes(&text));
 }

@@ -367,30 +367,34 @@ struct update {
 	struct ingress_commands *out;
 };
 
-static void command_server(const struct update *u, const char *answer, const char *verb, size_t i,
-			   const char *arguments)
+static void set_server(const struct update *u, const char *answer, size_t i, const char *arguments)
 {
-	ingress_commands_add(u->out, answer, "%s server b%zu/s%zu %s", verb, u->number, i,
-			     arguments);
+	ingress_commands_add(u->out, answer, "set server b%zu/s%zu %s", u->number, i, arguments);
 	if (!u->backend->pool.stream)
 		ingress_commands_add(u->out, answer,
-				     "%s server b%zu" INGRESS_ONCE_SUFFIX "/s%zu %s", verb,
-				     u->number, i, arguments);
+				     "set server b%zu" INGRESS_ONCE_SUFFIX "/s%zu %s", u->number, i,
+				     arguments);
 }
 
 /* HAProxy 2.6.12 gives an added server no pool of idle connections by default. */
 static void add_server(const struct update *u)
 {
+	static const char answer[] = "New server registered";
 	struct ingress_backend_slots *b = u->backend;
+	const char *idle =
+		ingress_pool_uses_offsets(&b->pool) ? " pool-max-conn -1 pool-purge-delay 5s" : "";
 	scoped_buf arguments = { 0 };
 
 	add_slot(b, NULL);
 	ingress_slots_write_server(b, b->count - 1, &arguments);
-	if (ingress_pool_uses_offsets(&b->pool))
-		buf_add_str(&arguments, " pool-max-conn -1 pool-purge-delay 5s");
-	buf_add_byte(&arguments, '\0');
-	command_server(u, "New server registered", "add", b->count - 1,
-		       (const char *)arguments.data);
+	ingress_commands_add(u->out, answer, "add server b%zu/s%zu %.*s%s", u->number, b->count - 1,
+			     BYTES_ARGS(arguments), idle);
+	if (b->pool.stream)
+		return;
+	if (!ingress_pool_speaks_h2(&b->pool))
+		idle = " " INGRESS_NO_IDLE_CONNECTIONS;
+	ingress_commands_add(u->out, answer, "add server b%zu" INGRESS_ONCE_SUFFIX "/s%zu %.*s%s",
+			     u->number, b->count - 1, BYTES_ARGS(arguments), idle);
 }
 
 static void enable_server(const struct update *u, size_t i, const struct backend *to)
@@ -401,15 +405,15 @@ static void enable_server(const struct update *u, size_t i, const struct backend
 		mem_printf("addr %s port %s%u", ip_text(&to->address, text),
 			   ingress_pool_uses_offsets(&b->pool) ? "+" : "", to->port);
 
-	command_server(u, "change", "set", i, address);
+	set_server(u, "change", i, address);
 	if (b->slots[i].address.len == 0)
-		command_server(u, "", "set", i, "state ready");
+		set_server(u, "", i, "state ready");
 	b->slots[i] = (struct ingress_slot){ to->address, to->port };
 }
 
 static void disable_server(const struct update *u, size_t i)
 {
-	command_server(u, "", "set", i, "state maint");
+	set_server(u, "", i, "state maint");
 	u->backend->slots[i] = (struct ingress_slot){ 0 };
 }
 

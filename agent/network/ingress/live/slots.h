@@ -16,6 +16,8 @@
 #define INGRESS_POOLS_FILE "pools.map"
 /* Each backend of HTTP has a copy with this suffix and the same servers, for unsafe methods (config.c). */
 #define INGRESS_ONCE_SUFFIX "-once"
+/* An option of the copy's servers, if they speak HTTP/1. */
+#define INGRESS_NO_IDLE_CONNECTIONS "pool-max-conn 0"
 
 struct ingress_slot {
 	struct ip address; /* len 0: disabled. */
