@@ -9,6 +9,7 @@
 #include "agent/network/ingress/config_options.h"
 
 #include "agent/network/ingress/config_paths.h"
+#include "agent/network/ingress/guards/config.h"
 #include "base/limits.h"
 
 /* In these rules, <name> is the value of an option of the Ingress (write_rules). Options may be gone
@@ -101,20 +102,23 @@ static const char limits[] =
 	"http-request deny deny_status 413 if { var(txn.body) -m found } "
 	"{ req.body_size,sub(txn.body) -m int gt 0 }\n"
 	"http-request set-var(txn.connections) <connections>,add(0) if has_options\n"
-	"http-request set-var(txn.visitor) var(txn.options),field(1,=),concat(|,txn.client),sha1 "
+	"http-request set-var(txn.visitor) var(txn.options),field(1,=),concat(|,txn.client) "
 	"if has_options\n"
-	"http-request track-sc2 var(txn.visitor) table clients-connected "
+	"http-request track-sc2 var(txn.visitor),sha1 table clients-connected "
 	"if { var(txn.connections) -m found }\n"
 	"http-request deny deny_status 503 if { var(txn.connections) -m found } "
 	"{ sc2_conn_cur(clients-connected),sub(txn.connections) -m int gt 0 }\n";
 
-static const char tables[] =
-	"backend clients-second\n"
-	"\tstick-table type binary len 20 size 100k expire 20m store gpt0\n"
-	"backend clients-minute\n"
-	"\tstick-table type binary len 20 size 100k expire 1d store gpt0\n"
+/* An entry matters only during its requests. All streams of all connections together cannot fill the table. */
+static const char connections_table[] =
 	"backend clients-connected\n"
-	"\tstick-table type binary len 20 size 100k expire 10s store conn_cur\n";
+	"\tstick-table type binary len 20 size 4m expire 1s store conn_cur\n";
+
+/* The index is the number of HAProxy's counter. The largest burst drains within the period. */
+static const struct {
+	const char *name;
+	int unit_us, period_s;
+} rates[] = { { "second", 1, 20 * 60 }, { "minute", 100, 24 * 60 * 60 } };
 
 static const char cors[] =
 	"http-request set-var(txn.origin) req.fhdr(Origin),lower if has_options\n"
@@ -322,17 +326,39 @@ static void write_header(const char *name, size_t number, struct buf *out)
 	write_rules(out, rules);
 }
 
+/* Only the first rule that tracks has an effect. The last keeps the limit if Lua is missing or fails. */
+static void write_tracking(struct buf *rules, int counter)
+{
+	const char *name = rates[counter].name;
+
+	buf_printf(rules,
+		   ".if feature(LUA)\n"
+		   "http-request lua.place_bucket clients-%1$s %3$d if per_%1$s\n"
+		   "http-request track-sc%2$d var(txn.entry_key) table clients-%1$s if per_%1$s "
+		   "{ var(txn.has_share) -m bool }\n"
+		   "http-request track-sc%2$d var(txn.entry_key) table clients-%1$s-surplus if "
+		   "per_%1$s\n"
+		   "http-request sc-set-gpt0(%2$d) var(txn.stored) if per_%1$s { sc_get_gpt0(%2$d) "
+		   "eq 0 }\n"
+		   ".endif\n"
+		   "http-request track-sc%2$d var(txn.visitor),sha1 table clients-%1$s-surplus if "
+		   "per_%1$s\n",
+		   name, counter, rates[counter].period_s);
+}
+
 /*
  * A leaky bucket, like limit_req of nginx: a table has the time at which the bucket of a client is
  * empty, in 32 bits of the units of read_rate (ingress_options.c). HAProxy's own rates have no bursts.
  */
-static void write_rate(struct buf *out, const char *name, int counter, int unit_us)
+static void write_rate(struct buf *out, int counter)
 {
+	const char *name = rates[counter].name;
+	const int unit_us = rates[counter].unit_us;
 	scoped_buf rules = { 0 };
 
-	buf_printf(&rules, "acl per_%s <%s> -m found\n", name, name);
-	buf_printf(&rules, "http-request track-sc%d var(txn.visitor) table clients-%s if per_%s\n",
-		   counter, name, name);
+	buf_printf(&rules, "http-request set-var(txn.%s) <%s> if has_options\n", name, name);
+	buf_printf(&rules, "acl per_%s var(txn.%s) -m found\n", name, name);
+	write_tracking(&rules, counter);
 	buf_printf(&rules, "http-request set-var(txn.now) date(0,us),div(%d) if per_%s\n", unit_us,
 		   name);
 	buf_printf(&rules,
@@ -380,8 +406,8 @@ void ingress_config_options(const struct ingress_routes *routes, const char *con
 	write_rules(out, access);
 	write_rules(out, redirects);
 	write_rules(out, limits);
-	write_rate(out, "second", 0, 1);
-	write_rate(out, "minute", 1, 100);
+	for (int i = 0; i < (int)ARRAY_SIZE(rates); i++)
+		write_rate(out, i);
 	write_rules(out, cors);
 	if (routes->has_auth)
 		write_authentication(has_v4, out);
@@ -397,8 +423,11 @@ void ingress_config_rewriting(const struct ingress_routes *routes, struct buf *o
 
 void ingress_config_tables(const struct ingress_routes *routes, struct buf *out)
 {
-	if (routes->has_options)
-		buf_add_str(out, tables);
+	if (!routes->has_options)
+		return;
+	buf_add_str(out, connections_table);
+	for (size_t i = 0; i < ARRAY_SIZE(rates); i++)
+		ingress_guards_write_buckets(rates[i].name, rates[i].period_s, out);
 }
 
 void ingress_config_timeout(const struct ingress_routes *routes, struct buf *out)

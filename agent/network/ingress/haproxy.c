@@ -2,7 +2,8 @@
 /*
  * io: writes HAProxy's files, starts the process, and sends commands to its socket.
  *
- *   load: write files -> `haproxy -D -x SOCKET -sf OLD` -> delete keys -> on_done
+ *   load: write files -> `haproxy -D -x SOCKET -sf OLD` -> `haproxy -cc` -> limit replaced processes ->
+ *         delete keys -> on_done
  *   check: write files elsewhere -> `haproxy -c` -> delete them -> on_done
  *   send: one connection for each command -> on_done
  *
@@ -17,7 +18,6 @@
  *
  * There is no master process (-W): it would double the memory, and the agent does its work.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -32,6 +32,7 @@
 
 #include "agent/storage/disk/remove.h"
 #include "agent/network/ingress/haproxy.h"
+#include "agent/network/ingress/live/draining.h"
 #include "agent/network/ingress/user.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -51,13 +52,26 @@
  * which costs a fifth of the time of a request. */
 #define SHARED_POOLS "-dMglobal"
 
-enum state { IDLE, LOCKING, WRITING, STARTING, PREPARING, CHECKING, CLEANING, SENDING };
+enum state {
+	IDLE,
+	LOCKING,
+	WRITING,
+	STARTING,
+	PROBING,
+	LIMITING,
+	PREPARING,
+	CHECKING,
+	CLEANING,
+	SENDING
+};
 static const struct sm_state states[] = {
 	[IDLE] = { "idle", SM_TO(LOCKING) | SM_TO(WRITING) | SM_TO(PREPARING) | SM_TO(SENDING),
 		   false },
 	[LOCKING] = { "locking", SM_TO(WRITING) | SM_TO(IDLE), false },
 	[WRITING] = { "writing", SM_TO(STARTING) | SM_TO(CLEANING), false },
-	[STARTING] = { "starting", SM_TO(STARTING) | SM_TO(CLEANING), false },
+	[STARTING] = { "starting", SM_TO(STARTING) | SM_TO(PROBING) | SM_TO(CLEANING), false },
+	[PROBING] = { "probing", SM_TO(LIMITING) | SM_TO(CLEANING), false },
+	[LIMITING] = { "limiting", SM_TO(LIMITING) | SM_TO(CLEANING), false },
 	[PREPARING] = { "preparing", SM_TO(CHECKING) | SM_TO(CLEANING), false },
 	[CHECKING] = { "checking", SM_TO(CLEANING), false },
 	[CLEANING] = { "cleaning", SM_TO(IDLE), false },
@@ -71,6 +85,7 @@ struct haproxy {
 	char *program, *dir, *files_dir, *check_dir, *config_path, *pid_path, *socket;
 	struct ingress_user user;
 	int pid; /* 0 = not running. */
+	bool lacks_lua;
 	struct loop_pid_watch end;
 	struct loop_job job;
 	struct loop_process process;
@@ -187,6 +202,11 @@ bool ingress_haproxy_runs(const struct haproxy *h)
 	return h->pid != 0;
 }
 
+bool ingress_haproxy_lacks_lua(const struct haproxy *h)
+{
+	return h->lacks_lua;
+}
+
 bool ingress_haproxy_adopt(struct haproxy *h)
 {
 	find_process(h);
@@ -218,44 +238,6 @@ void ingress_haproxy_trim(const struct haproxy *h)
 {
 	if (h->pid != 0)
 		kill(h->pid, SIGQUIT);
-}
-
-static size_t count_descriptors(int pid)
-{
-	scoped_free char *path = mem_printf("/proc/%d/fd", pid);
-	DIR *dir = opendir(path);
-	size_t count = 0;
-
-	if (dir == NULL)
-		return 0;
-	while (readdir(dir) != NULL)
-		count++;
-	closedir(dir);
-	return count;
-}
-
-/* Each load leaves a process for as long as one of its connections lasts, with a copy of all rules. */
-static void limit_draining(const struct haproxy *h)
-{
-	struct processes all = processes_find(PROGRAM, h->config_path);
-
-	while (all.count > (size_t)LIMIT_INGRESS_DRAINING + 1) {
-		size_t fewest = SIZE_MAX, chosen = 0;
-
-		for (size_t i = 0; i < all.count; i++) {
-			const size_t count = count_descriptors(all.pids[i]);
-
-			if (all.pids[i] != h->pid && count < fewest) {
-				fewest = count;
-				chosen = i;
-			}
-		}
-		log_warn("too many replaced haproxy processes; ending the one with the fewest "
-			 "connections");
-		kill(all.pids[chosen], SIGTERM);
-		all.pids[chosen] = all.pids[--all.count];
-	}
-	free(all.pids);
 }
 
 /* With SO_REUSEADDR only a socket that listens is in the way. Unlike a connection, this leaves no
@@ -382,6 +364,93 @@ static void delete_keys(struct haproxy *h)
 	loop_job_submit(h->config.loop, &h->job, delete_keys_work, on_keys_deleted);
 }
 
+struct limiting {
+	struct loop_job job;
+	struct haproxy *haproxy;
+	struct draining replaced;
+	size_t chosen;
+	bool has_exited;
+};
+
+static void limit_draining(struct haproxy *h);
+
+static void end_work(struct loop_job *job)
+{
+	struct limiting *l = container_of(job, struct limiting, job);
+
+	l->has_exited = draining_end(&l->replaced, l->chosen);
+}
+
+static void on_ended(struct loop_job *job)
+{
+	scoped_free struct limiting *l = container_of(job, struct limiting, job);
+
+	draining_deinit(&l->replaced);
+	if (l->has_exited)
+		limit_draining(l->haproxy);
+	else
+		delete_keys(l->haproxy);
+}
+
+static void inspect_work(struct loop_job *job)
+{
+	draining_inspect(&container_of(job, struct limiting, job)->replaced);
+}
+
+static void on_inspected(struct loop_job *job)
+{
+	struct limiting *l = container_of(job, struct limiting, job);
+
+	l->chosen = draining_choose(&l->replaced, l->haproxy->config.services);
+	log_warn("too many replaced haproxy processes; ending one");
+	loop_job_submit(l->haproxy->config.loop, job, end_work, on_ended);
+}
+
+/* Each load leaves a process for as long as one of its connections lasts, with a copy of all rules. */
+static void limit_draining(struct haproxy *h)
+{
+	const struct processes all = processes_find(PROGRAM, h->config_path);
+	scoped_free int *pids = all.pids;
+	struct limiting *l;
+
+	if (all.count <= (size_t)LIMIT_INGRESS_DRAINING + 1) {
+		delete_keys(h);
+		return;
+	}
+	sm_move(&h->sm, LIMITING);
+	l = NEW(struct limiting);
+	l->haproxy = h;
+	for (size_t i = 0; i < all.count && l->replaced.count < DRAINING_MAX; i++)
+		if (pids[i] != h->pid)
+			l->replaced.pids[l->replaced.count++] = pids[i];
+	loop_job_submit(h->config.loop, &l->job, inspect_work, on_inspected);
+}
+
+static void on_probed(struct loop_process *p, const struct loop_process_end *end)
+{
+	struct haproxy *h = container_of(p, struct haproxy, process);
+
+	h->lacks_lua = end->exit_code == 1;
+	limit_draining(h);
+}
+
+/* At each load, since the program may have been replaced. */
+static void probe_lua(struct haproxy *h)
+{
+	const char *const argv[] = { h->program, "-cc", "feature(LUA)", NULL };
+	scoped_err struct err *e = NULL;
+
+	sm_move(&h->sm, PROBING);
+	h->process = (struct loop_process){ .argv = argv,
+					    .fds = { -1, -1, -1 },
+					    .extra_fds = { -1, -1 },
+					    .timeout_ms = START_MS,
+					    .done = on_probed };
+	e = loop_process_start(h->config.loop, &h->process);
+	if (e != NULL)
+		limit_draining(h);
+}
+
 static void start_process(struct haproxy *h, bool take_sockets);
 
 /* HAProxy's first alert, or else its output, without the parts that differ each time: "[ALERT] (123) : ". */
@@ -407,10 +476,11 @@ static void on_started(struct loop_process *p, const struct loop_process_end *en
 
 	if (end->exit_code == 0) {
 		find_process(h);
-		if (h->pid == 0)
-			h->error = err_new(ERR_UNAVAILABLE, "haproxy exited after its start");
-		else
-			limit_draining(h);
+		if (h->pid != 0) {
+			probe_lua(h);
+			return;
+		}
+		h->error = err_new(ERR_UNAVAILABLE, "haproxy exited after its start");
 	} else if (end->output.len > 0 && memmem(end->output.data, end->output.len, no_sockets,
 						 strlen(no_sockets)) != NULL) {
 		start_process(h, false);

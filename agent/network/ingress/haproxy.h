@@ -17,6 +17,7 @@ char *ingress_haproxy_find(void);
 struct haproxy_config {
 	struct loop *loop;
 	const char *dir; /* Working directory, absolute, created on demand. Copied. */
+	const struct services *services; /* To find the namespaces of pods. May be NULL. */
 	/* Completion of a request; err is borrowed, NULL = success. Not called inside another
 	 * function. */
 	void (*on_done)(void *data, const struct err *err);
@@ -36,6 +37,8 @@ void ingress_haproxy_set_log(struct haproxy *h, int fd);
 bool ingress_haproxy_runs(const struct haproxy *h);
 /* The same, after looking for a process that a standby or an agent has started meanwhile. */
 bool ingress_haproxy_adopt(struct haproxy *h);
+/* Whether the program of the last successful load was built without Lua. */
+bool ingress_haproxy_lacks_lua(const struct haproxy *h);
 /*
  * Replaces the running process by one with these files, which include haproxy.cfg and are borrowed
  * until done. The new process takes over the listening sockets; the old one finishes its

@@ -51,6 +51,7 @@
 #define TABLE_MS      30000 /* The wait for the table after the start. Older masters never send it. */
 #define INPUTS_MS     5000 /* Limits overlapping waits for Secrets, ConfigMaps and guards. */
 #define PART          "Ingress"
+#define PART_LUA      "Lua of HAProxy"
 
 enum kind { KIND_INGRESSES, KIND_CLASSES, KIND_COUNT };
 struct watch {
@@ -171,6 +172,7 @@ static void add_fixed_files(struct ingress *i, struct ingress_routes *routes, st
 	add_fixed_file(i, routes, "haproxy.cfg", config);
 	add_fixed_file(i, routes, INGRESS_POOLS_FILE, buf_bytes(&slots->pools.current));
 	add_fixed_file(i, routes, "auth.lua", ingress_auth_lua);
+	add_fixed_file(i, routes, "buckets.lua", ingress_buckets_lua);
 	add_fixed_file(i, routes, "gateway.lua", ingress_gateway_lua);
 	add_fixed_file(i, routes, "once.lua", ingress_once_lua);
 	add_fixed_file(i, routes, "request.lua", ingress_request_lua);
@@ -262,6 +264,7 @@ static void stop_haproxy(struct ingress *i)
 	set_listeners(i, false, false, false);
 	i->inputs_until_ms = 0;
 	i->is_down = false;
+	setup_report(i->config.setup, PART_LUA, NULL);
 	setup_report(i->config.setup, PART, NULL);
 }
 
@@ -430,6 +433,9 @@ static void on_timer(struct loop_timer *timer)
 
 static void on_loaded(struct ingress *i, const struct err *err)
 {
+	static const char no_lua[] =
+		"haproxy was built without Lua, so a POST may run twice if its pod fails, "
+		"and guarded requests get 503: install a build with Lua and restart the agent";
 	const char *cause = err == NULL ? NULL : err->message;
 
 	i->is_down = err != NULL && !ingress_haproxy_runs(i->haproxy);
@@ -443,6 +449,8 @@ static void on_loaded(struct ingress *i, const struct err *err)
 		i->changed = true;
 		return;
 	}
+	setup_report(i->config.setup, PART_LUA,
+		     ingress_haproxy_lacks_lua(i->haproxy) ? no_lua : NULL);
 	ingress_process_deinit(&i->process);
 	i->process = i->next;
 	i->next = (struct ingress_process){ 0 };
@@ -650,6 +658,7 @@ struct ingress *ingress_open(const struct ingress_config *config)
 	loop_timer_init(&i->inspection, config->loop, on_inspection);
 	i->haproxy = ingress_haproxy_new(&(struct haproxy_config){ .loop = config->loop,
 								   .dir = config->dir,
+								   .services = config->services,
 								   .on_done = on_done,
 								   .on_end = on_haproxy_exit,
 								   .data = i });

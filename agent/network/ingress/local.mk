@@ -52,6 +52,9 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/ingress.h \
 	agent/network/ingress/live/commands.c \
 	agent/network/ingress/live/commands.h \
+	agent/network/ingress/live/draining.c \
+	agent/network/ingress/live/draining.h \
+	agent/network/ingress/live/draining_io.c \
 	agent/network/ingress/live/lists.c \
 	agent/network/ingress/live/lists.h \
 	agent/network/ingress/live/loaded.c \
@@ -85,6 +88,7 @@ ingress_lua = \
 	agent/network/ingress/gateway.lua \
 	agent/network/ingress/once.lua \
 	agent/network/ingress/request.lua \
+	agent/network/ingress/guards/buckets.lua \
 	agent/network/ingress/guards/guards.lua \
 	agent/network/ingress/guards/guards_auth.lua \
 	agent/network/ingress/guards/guards_headers.lua
@@ -93,6 +97,7 @@ ingress_lua_c = \
 	agent/network/ingress/gateway_lua.c \
 	agent/network/ingress/once_lua.c \
 	agent/network/ingress/request_lua.c \
+	agent/network/ingress/guards/buckets_lua.c \
 	agent/network/ingress/guards/guards_lua.c \
 	agent/network/ingress/guards/guards_auth_lua.c \
 	agent/network/ingress/guards/guards_headers_lua.c

@@ -4,6 +4,7 @@ import http.client
 import http.server
 import json
 import os
+import re
 import socket
 import socketserver
 import ssl
@@ -376,6 +377,34 @@ def check_shares_of_rates():
     kubectl("delete", "--raw", "/apis/traefik.io/v1alpha1/namespaces/team-2/middlewares")
 
 
+def check_shares_of_annotations():
+    """More clients than two shares. The rule for CORS answers them."""
+    def count_entries(table):
+        with socket.socket(socket.AF_UNIX) as commands:
+            commands.connect(f"{DIR}/agent-1/ingress/haproxy.sock")
+            commands.sendall(b"show table\n")
+            return int(re.search(f"{table},.* used:(.*)", commands.makefile().read())[1])
+
+    limits = {NGINX + f"limit-{name}": "1" for name in ("rps", "rpm", "burst-multiplier")}
+    many = ingress("many", {**limits, NGINX + "enable-cors": "true"})
+    many["metadata"]["namespace"] = "team-2"
+    apply(many, ingress("few", limits))
+    becomes("annotation_shares.crowd_is_served", 204, NODE, "many", "OPTIONS /")
+    connection, statuses = http.client.HTTPConnection(NODE, 80, timeout=30, source_address=(PROXY, 0)), []
+    for client in [*range(11000), *[11000] * 20]:
+        connection.request("OPTIONS", "/", headers={"Host": "many.example", "X-Forwarded-For": f"2001:db8::{client:x}"})
+        with connection.getresponse() as response:
+            response.read()
+            statuses.append(response.status)
+    same("annotation_shares.new_clients_are_admitted", set(statuses[:-19]), {204})
+    same("annotation_shares.surplus_is_limited", 503 in statuses, True)
+    before = {table: count_entries(table) for table in ("clients-second", "clients-minute")}
+    becomes("annotation_shares.others_are_limited", 503, NODE, "few")
+    for table, count in before.items():  # A second period may have begun.
+        same(f"annotation_shares.{table}_has_only_a_share", 5000 <= count <= 10010, True)
+        same(f"annotation_shares.{table}_takes_others", count_entries(table) > count, True)
+
+
 def check_changes():
     def count_processes():
         with open(f"{DIR}/log/agent-1.log") as log:
@@ -410,5 +439,6 @@ check_reach()
 check_services()
 check_annotations()
 check_shares_of_rates()
+check_shares_of_annotations()
 check_changes()
 sys.exit(bool(failures))

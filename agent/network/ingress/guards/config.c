@@ -19,6 +19,9 @@ static const char last_rules[] = RUN_STEPS
 
 void ingress_guards_write_scripts(const struct ingress_routes *routes, struct buf *out)
 {
+	if (routes->has_guards || routes->has_options)
+		buf_add_str(out,
+			    "\t.if feature(LUA)\n\tlua-load-per-thread buckets.lua\n\t.endif\n");
 	if (routes->has_guards)
 		buf_add_str(out, "\t.if feature(LUA)\n"
 				 "\tlua-load-per-thread guards.lua\n"
@@ -32,14 +35,15 @@ void ingress_guards_write_rules(const struct ingress_routes *routes, bool has_v4
 {
 	if (!routes->has_guards)
 		return;
-	buf_add_str(out, "\tacl has_bucket var(txn.bucket) -m found\n"
+	buf_add_str(out, "\tacl has_bucket var(txn.bucket_end) -m found\n"
 			 "\t.if feature(LUA)\n");
 	for (int i = 0; i < GATEWAY_GUARD_PAUSES_MAX; i++)
 		buf_printf(out,
 			   RUN_STEPS
-			   "\thttp-request track-sc%d var(txn.bucket) table clients-surplus if "
-			   "has_bucket { var(txn.is_surplus) -m bool }\n"
-			   "\thttp-request track-sc%d var(txn.bucket) table clients-guarded if "
+			   "\thttp-request track-sc%d var(txn.entry_key) table clients-guarded if "
+			   "has_bucket { var(txn.has_share) -m bool }\n"
+			   "\thttp-request track-sc%d var(txn.entry_key) table "
+			   "clients-guarded-surplus if "
 			   "has_bucket\n"
 			   "\thttp-request sc-set-gpt0(%d) var(txn.bucket_end) if has_bucket\n"
 			   "\thttp-request do-resolve(txn.guard_ip,default,%s) var(txn.guard_host) "
@@ -48,12 +52,19 @@ void ingress_guards_write_rules(const struct ingress_routes *routes, bool has_v4
 	buf_add_str(out, last_rules);
 }
 
+/* Entries take memory only while they exist. The first table holds two periods' shares of 50 namespaces. */
+void ingress_guards_write_buckets(const char *name, int period_s, struct buf *out)
+{
+	buf_printf(out,
+		   "backend clients-%s\n"
+		   "\tstick-table type binary len 20 size 500k expire %ds store gpt0\n"
+		   "backend clients-%s-surplus\n"
+		   "\tstick-table type binary len 20 size 100k expire %ds store gpt0\n",
+		   name, period_s, name, period_s);
+}
+
 void ingress_guards_write_table(const struct ingress_routes *routes, struct buf *out)
 {
 	if (routes->has_guards)
-		buf_add_str(out,
-			    "backend clients-surplus\n"
-			    "\tstick-table type binary len 20 size 100k expire 1d store gpt0\n"
-			    "backend clients-guarded\n"
-			    "\tstick-table type binary len 20 size 100k expire 1d store gpt0\n");
+		ingress_guards_write_buckets("guarded", 24 * 60 * 60, out);
 }

@@ -14,5 +14,7 @@ void ingress_guards_write_scripts(const struct ingress_routes *routes, struct bu
 void ingress_guards_write_rules(const struct ingress_routes *routes, bool has_v4, struct buf *out);
 /* Appends the section in which clients are counted. */
 void ingress_guards_write_table(const struct ingress_routes *routes, struct buf *out);
+/* The tables "clients-NAME" and its surplus, for buckets.lua. */
+void ingress_guards_write_buckets(const char *name, int period_s, struct buf *out);
 
 #endif

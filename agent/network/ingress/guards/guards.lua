@@ -6,8 +6,7 @@
 -- Lua can neither write to a stick table nor resolve a name. Such a step sets variables and returns false.
 -- The rules then do it, and call "guard" again for the remaining steps:
 --
---   txn.bucket, txn.bucket_end   the key of a client, and the time to store for it
---   txn.is_surplus               whether that key belongs in the table clients-surplus
+--   txn.bucket_end               the time to store in the entry that buckets.lua has chosen
 --   txn.guard_host               a name, whose address becomes txn.guard_ip
 --
 -- This file has the steps that judge clients. The other guards_*.lua add theirs to guards.steps.
@@ -158,21 +157,6 @@ local function find_source(r, p)
 	return find_client(r, p) or ""
 end
 
--- A full table evicts its oldest entry, whatever the namespace. So a namespace may add only a part of
--- clients-guarded in the day that entries last: NEW_CLIENTS at once, and then one in NEW_CLIENT_S seconds.
-local NEW_CLIENTS, NEW_CLIENT_S = 5000, 10
-
-local function take_share(txn)
-	local name = "proc.clients_" .. txn:get_var("txn.object"):match("/([^/]+)/"):gsub("-", "_")
-	local now = txn.f:date()
-	local used_until = math.max(txn:get_var(name) or 0, now) + NEW_CLIENT_S
-	if used_until > now + NEW_CLIENTS * NEW_CLIENT_S then
-		return false
-	end
-	txn:set_var(name, used_until)
-	return true
-end
-
 -- A leaky bucket: the table has the time at which that of a client is empty, in 32 bits. The unit depends on the
 -- rate. A time that no request can have stored is one of the past.
 function steps.rate(r, name)
@@ -180,13 +164,9 @@ function steps.rate(r, name)
 	local interval_us, burst = tonumber(p.interval_us), tonumber(p.burst)
 	local unit_us = math.max(interval_us // 1000, 1)
 	local cost, second = interval_us // unit_us, 1000000 // unit_us
-	local key = txn.c:sha1(table.concat({ name, interval_us, find_source(r, p) }, " "))
-	local now = txn.f:date(0, "us") // unit_us
-	local stored = txn.c:table_gpt0(key, "clients-guarded") or 0
-	local is_known = stored ~= 0
-	if not is_known then
-		stored = txn.c:table_gpt0(key, "clients-surplus") or 0
-	end
+	local client = table.concat({ name, interval_us, find_source(r, p) }, " ")
+	local bucket = buckets.find(txn, "clients-guarded", 24 * 60 * 60, client)
+	local now, stored = txn.f:date(0, "us") // unit_us, bucket.stored
 	local ahead = (stored - now) & 0xffffffff
 	if stored == 0 or ahead > (burst + 1) * cost + second then
 		ahead = 0
@@ -197,8 +177,7 @@ function steps.rate(r, name)
 		guards.change_response(r, "set", "retry-after", tostring(math.ceil(early * unit_us / 1000000)))
 		request.refuse(r, 429, "too many requests")
 	end
-	txn:set_var("txn.is_surplus", not is_known and not take_share(txn))
-	txn:set_var("txn.bucket", key)
+	buckets.place(txn, bucket)
 	txn:set_var("txn.bucket_end", (now + ahead + cost) & 0xffffffff)
 	return false
 end
@@ -216,7 +195,7 @@ core.register_action("guard", { "http-req" }, function(txn)
 	local text = txn:get_var("txn.guards")
 	-- After a failure, the next call must find nothing to continue with.
 	txn:set_var("txn.guards", "-")
-	txn:unset_var("txn.bucket")
+	txn:unset_var("txn.bucket_end")
 	txn:unset_var("txn.guard_host")
 	r.parameters_of_step = {}
 	local rest = request.run(r, text, steps)

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/ingress/live: the commands that change the files of a running HAProxy. */
+#include "agent/network/ingress/live/draining.h"
 #include "agent/network/ingress/live/lists.h"
 #include "agent/network/ingress/live/loaded.h"
 #include "agent/network/ingress/live/maps.h"
 #include "agent/network/ingress/live/process.h"
 #include "tests/lib/test.h"
+#include "tests/unit/agent/proxy_world.h"
 
 #define FILE_OF(kind, name, text)                                                                  \
 	{                                                                                          \
@@ -253,4 +255,55 @@ TEST(ingress_command, only_the_expected_answer_is_a_success)
 		CHECK(ingress_command_succeeded(&command, BYTES_STR(cases[i].answer)) ==
 		      cases[i].want);
 	}
+}
+
+static void add_endpoints(struct proxy_world *w, const char *ns, int first, int second)
+{
+	proxy_world_put_slice(
+		w, arena_printf(&w->arena,
+				"{'metadata':{'namespace':'%s','name':'s','labels':{"
+				"'kubernetes.io/service-name':'s'}},'addressType':'IPv4',"
+				"'endpoints':[{'addresses':['10.1.0.%d']},"
+				"{'addresses':['10.1.0.%d']}]}",
+				ns, first, second));
+}
+
+TEST(draining, ends_a_process_of_the_namespace_that_keeps_the_most)
+{
+	static const struct {
+		const char *peers[4]; /* Of each process: a digit for each connection. */
+		size_t want;
+	} cases[] = {
+		{ { "1", "333", "33", "333" }, 2 },
+		{ { "1", "3333", "44", "9" }, 2 }, /* Different pods of one namespace. */
+		{ { "13", "13", "13", "3333" }, 3 },
+		{ { "3", "3", "", "3" }, 2 },
+		{ { "1", "777", "888", "99" }, 3 }, /* Unknown peers. */
+		{ { "5", "666", "66", "666" }, 2 }, /* c names the pod of d. */
+		{ { "13", "11", "13", "333" }, 1 },
+	};
+	struct proxy_world w;
+
+	proxy_world_init(&w, NULL);
+	add_endpoints(&w, "a", 1, 2);
+	add_endpoints(&w, "b", 3, 4);
+	add_endpoints(&w, "c", 5, 6);
+	add_endpoints(&w, "d", 5, 10);
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct draining d = { .count = ARRAY_SIZE(cases[i].peers) };
+
+		for (size_t p = 0; p < d.count; p++) {
+			d.sockets[p] = strlen(cases[i].peers[p]);
+			for (const char *c = cases[i].peers[p]; *c != '\0'; c++) {
+				const struct ip peer = {
+					.len = 4, .bytes = { 10, 1, 0, (uint8_t)(*c - '0') }
+				};
+
+				draining_add_peer(&d, p, &peer);
+			}
+		}
+		CHECK(draining_choose(&d, &w.services) == cases[i].want);
+		draining_deinit(&d);
+	}
+	proxy_world_deinit(&w);
 }
