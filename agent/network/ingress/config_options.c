@@ -53,6 +53,12 @@ static const char route[] =
 	"if { var(txn.route) -m sub | }\n"
 	"http-request set-var(txn.canary) var(txn.route),field(4,|) if has_options\n";
 
+/* Each rule costs time. An Ingress without options has no guards either, and needs only this of the rest. */
+static const char without_options[] =
+	"http-request add-header X-Forwarded-For %[var(sess.peer)] "
+	"unless has_options || { var(txn.found) -m found }\n"
+	"http-request allow unless has_options || { var(txn.found) -m found }\n";
+
 /* A header or cookie decides; without one, the weight. A canary without endpoints gets nothing. */
 static const char canary[] =
 	"http-request set-var(txn.headers) req.hdrs if has_canary\n"
@@ -121,12 +127,15 @@ static const struct {
 } rates[] = { { "second", 1, 20 * 60 }, { "minute", 100, 24 * 60 * 60 } };
 
 static const char cors[] =
+	"acl has_origin var(txn.origin) -m found\n"
 	"http-request set-var(txn.origin) req.fhdr(Origin),lower if has_options\n"
 	"http-request set-var(txn.origins) 'var(txn.origin),regsub(://[a-z0-9-]+\\.,://*.)'\n"
 	"http-request set-var(txn.cors) str(*) if { <origin:*> -m found }\n"
 	"http-request set-var(txn.cors) req.fhdr(Origin) if "
-	"{ var(txn.options),concat(:origin:,txn.origin),map_str(options.map) -m found } || "
-	"{ var(txn.options),concat(:origin:,txn.origins),map_str(options.map) -m found }\n"
+	"has_origin { var(txn.options),concat(:origin:,txn.origin),map_str(options.map) -m found } "
+	"|| "
+	"has_origin { var(txn.options),concat(:origin:,txn.origins),map_str(options.map) -m found "
+	"}\n"
 	"http-request set-var(txn.cors_credentials) <credentials> if { var(txn.cors) -m found }\n"
 	"http-request set-var(txn.cors_methods) <methods> if { var(txn.cors) -m found }\n"
 	"http-request set-var(txn.cors_headers) <headers> if { var(txn.cors) -m found }\n"
@@ -326,24 +335,27 @@ static void write_header(const char *name, size_t number, struct buf *out)
 	write_rules(out, rules);
 }
 
-/* Only the first rule that tracks has an effect. The last keeps the limit if Lua is missing or fails. */
+/* Only new keys need buckets.lua. If Lua is missing or fails, they go to the surplus. Of the rules that track,
+ * only the first has an effect. */
 static void write_tracking(struct buf *rules, int counter)
 {
-	const char *name = rates[counter].name;
-
 	buf_printf(rules,
+		   "http-request set-var(txn.entry_key) date,div(%3$d),concat(|,txn.visitor),sha1 "
+		   "if per_%1$s\n"
+		   "http-request set-var(txn.has_share) var(txn.entry_key),in_table(clients-%1$s) "
+		   "if per_%1$s\n"
 		   ".if feature(LUA)\n"
-		   "http-request lua.place_bucket clients-%1$s %3$d if per_%1$s\n"
-		   "http-request track-sc%2$d var(txn.entry_key) table clients-%1$s if per_%1$s "
-		   "{ var(txn.has_share) -m bool }\n"
-		   "http-request track-sc%2$d var(txn.entry_key) table clients-%1$s-surplus if "
-		   "per_%1$s\n"
-		   "http-request sc-set-gpt0(%2$d) var(txn.stored) if per_%1$s { sc_get_gpt0(%2$d) "
-		   "eq 0 }\n"
+		   "http-request lua.place_bucket %1$s %3$d if per_%1$s "
+		   "!{ var(txn.has_share) -m bool } "
+		   "!{ var(txn.entry_key),in_table(clients-%1$s-surplus) -m bool }\n"
 		   ".endif\n"
-		   "http-request track-sc%2$d var(txn.visitor),sha1 table clients-%1$s-surplus if "
-		   "per_%1$s\n",
-		   name, counter, rates[counter].period_s);
+		   "http-request track-sc%2$d var(txn.entry_key) table clients-%1$s "
+		   "if per_%1$s { var(txn.has_share) -m bool }\n"
+		   "http-request track-sc%2$d var(txn.entry_key) table clients-%1$s-surplus "
+		   "if per_%1$s\n"
+		   "http-request sc-set-gpt0(%2$d) var(txn.stored_%1$s) "
+		   "if { var(txn.stored_%1$s) -m int gt 0 }\n",
+		   rates[counter].name, counter, rates[counter].period_s);
 }
 
 /*
@@ -369,12 +381,13 @@ static void write_rate(struct buf *out, int counter)
 		   "http-request set-var(txn.ahead) int(0) if per_%s { sc_get_gpt0(%d) eq 0 } || "
 		   "per_%s { var(txn.ahead) -m int gt 2147483647 }\n",
 		   name, counter, name);
-	buf_printf(
-		&rules,
-		"http-request deny deny_status 503 if { <%s:burst>,sub(txn.ahead) -m int lt 0 }\n",
-		name);
 	buf_printf(&rules,
-		   "http-request sc-set-gpt0(%d) <%s>,add(txn.now),add(txn.ahead),and(4294967295) "
+		   "http-request deny deny_status 503 if per_%s "
+		   "{ <%s:burst>,sub(txn.ahead) -m int lt 0 }\n",
+		   name, name);
+	buf_printf(&rules,
+		   "http-request sc-set-gpt0(%d) var(txn.%s),"
+		   "add(txn.now),add(txn.ahead),and(4294967295) "
 		   "if per_%s\n",
 		   counter, name, name);
 	buf_add_byte(&rules, '\0');
@@ -398,6 +411,7 @@ void ingress_config_options(const struct ingress_routes *routes, const char *con
 	if (!routes->has_options)
 		return;
 	write_rules(out, route);
+	write_rules(out, without_options);
 	for (size_t i = 0; i < header_count; i++)
 		write_header(headers[i], i, out);
 	write_rules(out, canary);

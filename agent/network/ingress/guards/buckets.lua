@@ -26,10 +26,10 @@ end
 -- name: that of a table whose entries last period_s. The member "stored" of the result is 0 for a new client.
 function buckets.find(txn, name, period_s, client)
 	local period = txn.f:date() // period_s
-	local key = txn.c:sha1(period .. " " .. client)
+	local key = txn.c:sha1(period .. "|" .. client)
 	local stored, has_share = look_up(txn.c, name, key)
 	if stored == 0 then
-		stored = look_up(txn.c, name, txn.c:sha1(period - 1 .. " " .. client))
+		stored = look_up(txn.c, name, txn.c:sha1(period - 1 .. "|" .. client))
 	end
 	return { name = name, period = period, key = key, stored = stored, has_share = has_share }
 end
@@ -54,9 +54,9 @@ function buckets.place(txn, bucket)
 	txn:set_var("txn.entry_key", bucket.key)
 end
 
--- For annotations (config_options.c). txn.stored is the value for a new entry.
+-- For annotations (config_options.c), whose rules compute the same key. txn.stored_NAME is the value for a new entry.
 core.register_action("place_bucket", { "http-req" }, function(txn, name, period_s)
-	local bucket = buckets.find(txn, name, tonumber(period_s), txn:get_var("txn.visitor"))
-	txn:set_var("txn.stored", bucket.stored)
+	local bucket = buckets.find(txn, "clients-" .. name, tonumber(period_s), txn:get_var("txn.visitor"))
+	txn:set_var("txn.stored_" .. name, bucket.stored)
 	buckets.place(txn, bucket)
 end, 2)
