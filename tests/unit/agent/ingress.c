@@ -840,7 +840,7 @@ static const char *update_slots(struct fixture *f, struct ingress_slots *slots, 
 	ingress_slots_update(slots, &f->world.services, now_ms, &commands);
 	for (size_t i = 0; i < commands.count; i++) {
 		const char *line = commands.items[i].line, *server = strchr(line, '/');
-		const char *idle = strstr(line, "pool-max-conn");
+		const char *idle = strstr(line, "pool-max-conn") ?: strchr(line, '\0');
 
 		if (server == NULL)
 			continue;
@@ -849,11 +849,8 @@ static const char *update_slots(struct fixture *f, struct ingress_slots *slots, 
 			continue;
 		}
 		buf_printf(&text, "%.12s%s\n", line, server);
-		if (idle == NULL)
-			buf_printf(&want, "%.12s%s\n", line, server);
-		else
-			buf_printf(&want, "%.12s%.*spool-max-conn 0\n", line, (int)(idle - server),
-				   server);
+		buf_printf(&want, "%.12s%.*s%s\n", line, (int)(idle - server), server,
+			   *idle != '\0' ? "pool-max-conn 0" : "");
 	}
 	CHECK(bytes_eq(buf_bytes(&want), buf_bytes(&copy)));
 	ingress_commands_deinit(&commands);
