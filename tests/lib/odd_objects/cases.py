@@ -78,6 +78,8 @@ class Generator:
 
 
 class Case:
+    MODES_OF_ALL = ("pairs", "many")  # They change every object of the group.
+
     def __init__(self, search, number, group, mode, turn):
         self.search, self.cluster, self.schemas = search, search.cluster, search.schemas
         self.number, self.group, self.mode, self.turn = number, group, mode, turn
@@ -110,7 +112,7 @@ class Case:
             kind = self.schemas.kinds.get((content["apiVersion"], content["kind"]), custom)
             o = Object(self.cluster, kind, self.namespace, content, self.chance_for(i))
             self.index = i
-            self.store_object(o, i in chosen or self.mode == "pairs")
+            self.store_object(o, i in chosen or self.mode in self.MODES_OF_ALL)
             words["$UID"] = words.get("$UID") or o.uid or "none"
             if content["kind"] == "CustomResourceDefinition":
                 custom = self.schemas.custom_kind(content)

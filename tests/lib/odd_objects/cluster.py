@@ -16,8 +16,12 @@ DAEMONS = ("master-1", "agent-1")
 FATAL = re.compile(rb"Sanitizer|assertion failed|runtime error:|out of memory|a thread hangs|starting after a crash")
 WAIT_S = 180
 SETTLE_S, BUSY_S = 1, 30  # Of CPU.
-# Answers with status 500.
-ALSO_IN_KUBERNETES = re.compile(rb"no preferred addresses|declared merge key|target.name: Required|container not found|failed to create typed patch")
+# The answers with status 500 that kube-apiserver gives too.
+ALSO_IN_KUBERNETES = re.compile(b"|".join((
+    rb"no preferred addresses|declared merge key|target.name: Required|container not found|failed to create typed patch",
+    rb'"message":"resourceVersion: Invalid value: ',  # InterpretGetError passes the storage's error on.
+    rb'"message":"unsupported role reference kind: ',  # GetRoleReferenceRules runs before the validation.
+)))
 IS_THOROUGH = "THOROUGH" in os.environ
 FEATURES = {
     "alerts": {"webhookURL": "http://127.0.0.1:9/", "for": "30s", "workloads": True, "notices": True},

@@ -372,6 +372,12 @@ guards:
   spec:
     tls: [{hosts: [$DOMAIN], secretName: $NAME-t}]
     rules: [{host: $DOMAIN, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: $NAME, port: {name: p}}}}]}}]
+acme:
+- *service
+- is: networking.k8s.io/v1 Ingress
+  spec:
+    ingressClassName: tripod
+    rules: [{host: $DOMAIN, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: $NAME, port: {name: p}}}}]}}]
 snapshots:
 - {is: v1 PersistentVolumeClaim, spec: *claim}
 - {is: snapshot.storage.k8s.io/v1 VolumeSnapshotClass, driver: $NAME, deletionPolicy: Delete}

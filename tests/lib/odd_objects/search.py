@@ -19,7 +19,7 @@ from objects import TABLE
 ROUND_CASES = 20
 COSTLY_S = 10
 AGE_S = 61  # Health checks ignore younger objects.
-THOROUGH_GROUPS = ("guards", "snapshots")
+THOROUGH_GROUPS = ("guards", "snapshots", "acme")
 
 
 class Search(Generator):
@@ -48,7 +48,8 @@ class Search(Generator):
                 mode = "many"
         return Case(self, number, names[index], mode, turn)
 
-    def call_everything(self, cases):
+    def examine_and_call(self, cases):
+        aged = time.monotonic() + AGE_S
         chance, member = cases[0].chance_for("calls"), Member(f"{self.cluster.dir}/odd.conf")
         objects = [o for case in cases for o in case.objects if o.kind.namespaced] or cases[0].objects
         for case in cases:
@@ -56,6 +57,10 @@ class Search(Generator):
                 "metadata": {"name": "team"}, "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"}, "subjects": [{"kind": "User", "name": "odd"}]})
         self.calls.call_paths(self.cluster, ["GET"], objects, chance)
         self.calls.call_resources(self.cluster, objects, chance)
+        # Those calls were dry runs, but a team's may delete objects.
+        time.sleep(max(aged - time.monotonic(), 0))
+        self.cluster.connection.close()
+        self.examine()
         try:
             self.calls.call_all(member, objects, chance)
         finally:
@@ -96,10 +101,7 @@ class Search(Generator):
             if time.monotonic() > end:
                 break
         if IS_THOROUGH:
-            time.sleep(AGE_S)
-            self.cluster.connection.close()
-            self.examine()
-            self.call_everything(cases)
+            self.examine_and_call(cases)
         self.cluster.restart()
         self.cluster.settle()
         for self.current in cases:
@@ -157,8 +159,11 @@ def main():
     print(f"# {search.cases} cases with {search.changes} changes; responses: {dict(sorted(search.cluster.statuses.items()))}")
     refused = sorted(name for name, accepted in search.lists.items() if not accepted)
     print(f"# {len(refused)} of {len(search.lists)} lists were long only in refused requests", *(refused if os.environ.get("VERBOSE") else ()))
-    for example in search.cluster.internal_errors.values():
+    unexplained = search.cluster.internal_errors.values()
+    for example in unexplained:
         print("# status 500:", example)
+    if IS_THOROUGH:
+        search.report("every_status_500_is_explained", unexplained and "fix those above, or add them to ALSO_IN_KUBERNETES")
     return search.findings > 0
 
 

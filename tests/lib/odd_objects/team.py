@@ -31,6 +31,8 @@ def on_alarm(*_):
 
 
 class TeamCase(Case):
+    MODES_OF_ALL = ()
+
     def create_namespace(self):
         self.namespace = self.cluster.namespace
 
