@@ -2,6 +2,7 @@
 /* Finds the files of a release archive, see release.h. dist/release-tree makes the layout. */
 #include "base/release.h"
 
+#include <dlfcn.h>
 #include <libgen.h>
 #include <nss.h>
 #include <stdlib.h>
@@ -64,9 +65,19 @@ static bool is_client_directory(const char *root)
 	return getauxval(AT_BASE) == 0 && has_marker(root, "lib/tripod-client");
 }
 
+/* ROOT/lib/LOADER. It still tells the release after a repair has deleted the program of a daemon. */
+static char *find_loader(void)
+{
+	Dl_info info;
+
+	/* NOLINTNEXTLINE(performance-no-int-to-ptr) */
+	return dladdr((void *)getauxval(AT_BASE), &info) != 0 ? realpath(info.dli_fname, NULL)
+							      : NULL;
+}
+
 void release_init(void)
 {
-	scoped_free char *path = realpath("/proc/self/exe", NULL);
+	scoped_free char *path = realpath("/proc/self/exe", NULL) ?: find_loader();
 	const char *root;
 
 	if (path == NULL)
