@@ -14,6 +14,8 @@ base_libbase_a_SOURCES = \
 	base/buf.c \
 	base/crash/journal.c \
 	base/crash/journal.h \
+	base/crash/owner.c \
+	base/crash/owner.h \
 	base/crash/record.c \
 	base/crash/record.h \
 	base/crash/verdict.c \

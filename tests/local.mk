@@ -226,6 +226,7 @@ tests_e2e_planted_tripod_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=cache_read,--wrap=cache_row_new,--wrap=sched_cycle_run,--wrap=sched_pod_new,--wrap=gc_decide \
 	-Wl,--wrap=table_rows_write_stored,--wrap=api_admit_validate,--wrap=decode_stored,--wrap=pod_step \
 	-Wl,--wrap=cache_read_work,--wrap=pod_tree_new,--wrap=judge_is_settled \
+	-Wl,--wrap=image_pull_run,--wrap=host_remove_volumes \
 	-Wl,--wrap=health_plan_secrets,--wrap=client_event_read,--wrap=grpc_unpack,--wrap=dashboard_serve
 $(tests_e2e_planted_tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 

@@ -338,7 +338,6 @@ static struct err *read_files(struct container_start *s)
 static void run_read_files(struct loop_job *job)
 {
 	struct container_start *s = container_of(job, struct container_start, job);
-	POD_WORK(s->c->worker);
 
 	s->job_err = read_files(s) ?: save_stop_signal(s);
 }
@@ -458,7 +457,6 @@ static void run_mount_commands(struct container_start *s);
 static void on_mount_command(struct loop_process *p, const struct loop_process_end *end)
 {
 	struct container_start *s = container_of(p, struct container_start, process);
-	POD_WORK(s->c->worker);
 	const struct bytes why = end->signal != 0
 					 ? BYTES_STR("the mount of a volume was interrupted")
 					 : bytes_trim(end->output, "\n");
@@ -490,7 +488,6 @@ static void run_mount_commands(struct container_start *s)
 static void on_files(struct loop_job *job)
 {
 	struct container_start *s = container_of(job, struct container_start, job);
-	POD_WORK(s->c->worker);
 	struct err *e = s->job_err;
 
 	s->job_err = NULL;
@@ -593,7 +590,6 @@ static struct err *write_bundle(struct container_start *s)
 static void run_write_bundle(struct loop_job *job)
 {
 	struct container_start *s = container_of(job, struct container_start, job);
-	POD_WORK(s->c->worker);
 
 	s->job_err = write_bundle(s);
 }
@@ -601,7 +597,6 @@ static void run_write_bundle(struct loop_job *job)
 static void on_bundle_written(struct loop_job *job)
 {
 	struct container_start *s = container_of(job, struct container_start, job);
-	POD_WORK(s->c->worker);
 	struct pod_images *i = worker_of(s)->pods->config.images;
 	struct err *e = s->job_err;
 

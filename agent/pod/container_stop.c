@@ -129,7 +129,6 @@ static void after_hook(struct container_stop *s)
 static void on_timer(struct loop_timer *timer)
 {
 	struct container_stop *s = container_of(timer, struct container_stop, timer);
-	POD_WORK(s->c->worker);
 
 	if (sm_state(&s->sm) == STOP_HOOK)
 		handler_cancel(&s->hook);

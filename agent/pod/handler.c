@@ -16,6 +16,7 @@
 #include "agent/pod/env.h"
 #include "api/machinery/status.h"
 #include "base/address.h"
+#include "base/crash/owner.h"
 #include "edge/probes/probe_text.h"
 #include "net/conn/conn.h"
 #include "net/conn/name_lookup.h"
@@ -31,6 +32,7 @@ struct handler_lookup {
 
 struct handler_run {
 	struct handler *h;
+	uint64_t work_owner;
 	/* The time limit, the end of a sleep, or a result that is reported later. */
 	struct loop_timer timer;
 	bool settled;
@@ -235,6 +237,7 @@ static void on_conn_data(struct conn *conn, struct bytes data)
 static void on_conn_close(struct conn *conn, const struct err *e)
 {
 	struct handler_run *run = conn_data(conn);
+	INHERITED_WORK(run->work_owner);
 
 	run->conn = NULL;
 	if (!run->settled)
@@ -263,6 +266,7 @@ static void on_prober_done(struct prober_request *r, const struct edge_result *r
 		[EDGE_UNKNOWN] = HANDLER_ERROR,
 	};
 	struct handler_run *run = container_of(r, struct handler_run, request);
+	INHERITED_WORK(run->work_owner);
 
 	if (result->verdict == EDGE_UNREACHED)
 		try_next_address(run, arena_text(&run->a, result->reason));
@@ -425,6 +429,7 @@ void handler_run(struct handler *h)
 	const struct value *action = h->action, *v;
 
 	run->h = h;
+	run->work_owner = work_owner_current();
 	h->run = run;
 	loop_timer_init(&run->timer, h->loop, on_timer);
 	if (h->timeout_ms != 0)

@@ -633,6 +633,7 @@ static void admit_again(struct pods *p)
 	for (size_t i = 0; i < waiting; i++) {
 		const struct value *pod = &list[i]->tree->pod;
 		struct admit_refusal refusal = { 0 };
+		POD_WORK(list[i]);
 
 		if (confine_admit(&a, list[i], &refusal) &&
 		    pod_admit_again(&a, pod, &p->config.allocatable, others, kept, &refusal))
@@ -819,6 +820,7 @@ void agent_pods_each(struct pods *p, void (*fn)(void *data, const struct pod_con
 		     k++) {
 			scoped_arena a = { 0 };
 			struct pod_container_view view;
+			POD_WORK(list[i]);
 
 			arena_init(&a, 0);
 			fill_view(list[i], &list[i]->record.containers[k], &a, &view);
@@ -836,6 +838,7 @@ void agent_pods_each_pod(struct pods *p,
 
 	for (size_t i = 0; i < count; i++) {
 		scoped_arena a = { 0 };
+		POD_WORK(list[i]);
 
 		if (pod_worker_is_listed(list[i]))
 			fn(data, &list[i]->tree->pod, report_status(list[i]),

@@ -23,6 +23,8 @@ struct pod_fencing {
 struct pod_fencer;
 struct pod_fencer_ops {
 	void (*add)(struct pod_fencer *f, struct pod_fencing *p);
+	/* Renews the lease of a pod that is set aside, if an earlier agent has fenced it. May be repeated. */
+	void (*keep)(struct pod_fencer *f, const char *ns, const char *name, const char *uid);
 	/* True: what is in the pod's cgroup now, and volumes mounted from now on, are covered by the lease. */
 	bool (*may_run)(struct pod_fencer *f, struct pod_fencing *p);
 	/* It has no process and no volume any more. May be repeated. */

@@ -282,6 +282,8 @@ static struct err *check_log(struct container_run *c)
 void logs_rotate(struct pods *p)
 {
 	MAP_FOR(struct pod_worker, w, &p->workers) {
+		POD_WORK(w);
+
 		if (p->config.runtime->is_down)
 			return;
 		for (size_t i = 0; i < w->run_count; i++) {

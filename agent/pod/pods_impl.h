@@ -33,6 +33,7 @@
 #include "api/client/events.h"
 #include "api/client/known.h"
 #include "base/closing.h"
+#include "base/crash/owner.h"
 #include "base/os/file.h"
 #include "base/map.h"
 #include "base/sm.h"
@@ -149,7 +150,8 @@ struct pod_worker {
 	bool has_no_remains; /* A placeholder for a new pod, which is set aside before its admission. */
 	struct blob *set_aside; /* The stored object, if it is set aside. */
 	uint64_t family;        /* See api/machinery/tripod/object_work.h. */
-	bool needs_admission;   /* It had no sandbox when the agent started, as after a reboot. */
+	struct work_owner owner;
+	bool needs_admission; /* It had no sandbox when the agent started, as after a reboot. */
 	struct pod_record record;
 	struct container_run **runs; /* In the order of the record. */
 	size_t run_count;
@@ -356,10 +358,13 @@ void report_open(struct pod_worker *w);
 void report_stop(struct pod_worker *w);
 
 /* ---- set_aside.c ---- */
-/* Declare `work` (base/crash/work.h): for each callback of a worker, and for a stored object. */
-#define POD_WORK(w)             WORK(work, ACTOR_AGENT, pod_worker_describe, w, NULL)
+/* The actor of a placeholder, which does nothing else. */
+#define ACTOR_REMOVAL "the agent's removal of pods"
+/* Declare `work`. Operations that start within a POD_WORK inherit it (base/crash/owner.h). */
+#define POD_WORK(w)             OWNER_WORK(&(w)->owner)
 #define STORED_POD_WORK(stored) WORK(work, ACTOR_AGENT, pod_work_describe, &(stored), NULL)
-void pod_worker_describe(const struct work *work, struct work_name *ret);
+void pod_worker_describe(const struct work_owner *owner, struct work_name *ret);
+bool pod_removal_is_set_aside(struct pod_worker *w); /* If so, its timer tries again. */
 void pod_work_describe(const struct work *w, struct work_name *ret);
 /* Of a STORED_POD_WORK, whose object is OBJECT_SAVED or OBJECT_CURRENT. A changed pod is tried again. */
 bool pod_is_set_aside(struct pods *p, const struct work *work, enum object_state origin);

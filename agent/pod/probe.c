@@ -145,7 +145,6 @@ static void on_result(struct handler *h, enum handler_result result, const char 
 static void on_due(struct loop_timer *timer)
 {
 	struct container_probe *p = container_of(timer, struct container_probe, timer);
-	POD_WORK(p->c->worker);
 	struct pod_worker *w = p->c->worker;
 	struct pod_container *c = pod_worker_container(p->c);
 	const struct value *spec = get_spec(c, get_kind(p));

@@ -91,6 +91,7 @@ struct err *pod_placeholder_new(struct pods *p, const char *uid, struct pod_work
 	TRY(pod_tree_new(buf_bytes(&stored), &tree));
 	*ret = pod_worker_new(p, tree, OBJECT_SAVED);
 	(*ret)->is_placeholder = true;
+	(*ret)->owner.actor = ACTOR_REMOVAL;
 	/* The cluster's list lacks static pods, and their files are read a little later. */
 	(*ret)->is_static = strlen(uid) == POD_STATIC_UID_LEN;
 	if ((*ret)->is_static)
@@ -112,7 +113,10 @@ void pod_worker_recover(struct pod_worker *w)
 	const struct value *phase = value_get(status, "phase");
 	struct runtime *r = w->pods->config.runtime;
 	scoped_arena a = { 0 };
+	POD_WORK(w);
 
+	if (w->is_placeholder && pod_removal_is_set_aside(w))
+		return;
 	pod_record_from_status(&w->record, status, pod_worker_now(w));
 	if (value_is(phase, "Succeeded") || value_is(phase, "Failed"))
 		record_set(&w->record.declared_phase, value_cstr(&a, phase));

@@ -162,6 +162,7 @@ void agent_pods_each_assigned(struct pods *p,
 {
 	MAP_FOR(struct pod_worker, w, &p->workers) {
 		const struct value *interim = &w->report->interim;
+		POD_WORK(w);
 
 		if (pod_worker_is_listed(w) && !pod_object_is(w, OBJECT_DELETED))
 			fn(data, &w->tree->pod,

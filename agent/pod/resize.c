@@ -291,7 +291,6 @@ static struct err *write_cgroups(struct pod_resize *z)
 static void run_write_cgroups(struct loop_job *job)
 {
 	struct pod_resize *z = container_of(job, struct pod_resize, job);
-	POD_WORK(z->w);
 
 	z->err = write_cgroups(z);
 }
@@ -317,7 +316,6 @@ static void record_results(struct pod_resize *z)
 static void on_cgroups_written(struct loop_job *job)
 {
 	struct pod_resize *z = container_of(job, struct pod_resize, job);
-	POD_WORK(z->w);
 	struct pod_worker *w = z->w;
 	struct pod_record *r = &w->record;
 

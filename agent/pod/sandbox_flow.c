@@ -245,7 +245,6 @@ static void on_network(struct pod_network_request *request, struct err *e)
 static void on_job(struct loop_job *job)
 {
 	struct sandbox_flow *f = container_of(job, struct sandbox_flow, job);
-	POD_WORK(f->w);
 	struct err *e = f->err;
 
 	f->err = NULL;
@@ -361,7 +360,6 @@ static void start_network(struct sandbox_flow *f, bool add)
 static void run_make_dirs(struct loop_job *job)
 {
 	struct sandbox_flow *f = container_of(job, struct sandbox_flow, job);
-	POD_WORK(f->w);
 
 	f->err = dir_make(f->dir, 0711);
 	if (f->err == NULL)
@@ -388,7 +386,6 @@ static struct err *write_etc(struct sandbox_flow *f, struct arena *a)
 static void run_write_files(struct loop_job *job)
 {
 	struct sandbox_flow *f = container_of(job, struct sandbox_flow, job);
-	POD_WORK(f->w);
 	struct runtime *r = f->w->pods->config.runtime;
 	scoped_arena a = { 0 };
 
@@ -403,7 +400,6 @@ static void run_write_files(struct loop_job *job)
 static void run_remove_cgroup(struct loop_job *job)
 {
 	struct sandbox_flow *f = container_of(job, struct sandbox_flow, job);
-	POD_WORK(f->w);
 	struct runtime *r = f->w->pods->config.runtime;
 
 	f->err = r->ops->cgroup_remove(r, f->cgroup);
@@ -416,7 +412,6 @@ static void run_remove_cgroup(struct loop_job *job)
 static void run_remove_files(struct loop_job *job)
 {
 	struct sandbox_flow *f = container_of(job, struct sandbox_flow, job);
-	POD_WORK(f->w);
 
 	run_remove_cgroup(job);
 	if (f->err == NULL)

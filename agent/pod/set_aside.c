@@ -7,6 +7,7 @@
  * pod is fatal, its worker keeps the version from before that change.
  */
 #define LOG_COMPONENT "pods"
+#include "agent/pod/pod_fencer.h"
 #include "agent/pod/pods_impl.h"
 #include "api/client/crashed_objects.h"
 #include "api/machinery/metadata.h"
@@ -36,11 +37,11 @@ void pod_work_describe(const struct work *w, struct work_name *ret)
 	ret->family = object_family(*stored);
 }
 
-void pod_worker_describe(const struct work *work, struct work_name *ret)
+void pod_worker_describe(const struct work_owner *owner, struct work_name *ret)
 {
-	const struct pod_worker *w = work->subject;
+	const struct pod_worker *w = container_of(owner, struct pod_worker, owner);
 
-	work_name_set_object(ret, "", "pods", w->ns, w->name);
+	work_name_set_object(ret, "", "pods", w->ns, w->name[0] != '\0' ? w->name : w->uid);
 	ret->family = w->family;
 }
 
@@ -59,6 +60,17 @@ bool pod_is_set_aside(struct pods *p, const struct work *work, enum object_state
 	crashed_objects_observe(&(struct object_work){ "", "pods", pod.ns, pod.name, *stored },
 				origin != OBJECT_SAVED, loop_wall_ms(p->config.loop));
 	return work_is_set_aside(work);
+}
+
+bool pod_removal_is_set_aside(struct pod_worker *w)
+{
+	POD_WORK(w);
+
+	crashed_objects_judge(pod_worker_now(w));
+	if (!work_is_set_aside(&work))
+		return false;
+	loop_timer_start(&w->wake, CHECK_MS);
+	return true;
 }
 
 /* A pod without a worker no longer keeps its siblings set aside. */
@@ -80,7 +92,7 @@ static void observe_absent_pods(struct pods *p)
 /* NULL: the pod is not set aside. */
 static const char *explain_worker(struct arena *a, const struct pod_worker *w)
 {
-	const struct work work = { ACTOR_AGENT, pod_worker_describe, w };
+	const struct work work = { ACTOR_AGENT, work_owner_describe, &w->owner };
 	size_t count;
 	const struct set_aside *items = set_aside_copy(a, &count);
 	struct work_name name;
@@ -100,7 +112,7 @@ const char *agent_pods_set_aside(struct pods *p, struct arena *a)
 	const struct set_aside *items = set_aside_copy(a, &count);
 
 	for (size_t i = 0; i < count && message.len < MESSAGE_MAX; i++)
-		if (strcmp(items[i].name.actor, ACTOR_NODE_WATCH) == 0 &&
+		if (strcmp(items[i].name.actor, ACTOR_AGENT) != 0 &&
 		    items[i].until_ms > loop_wall_ms(p->config.loop))
 			buf_printf(&message, "%s%s", message.len > 0 ? "; " : "",
 				   set_aside_text(a, &items[i]));
@@ -210,5 +222,8 @@ struct err *pods_set_aside(struct pods *p, struct bytes stored)
 	}
 	if (meta.deleting)
 		pod_worker_terminate(w);
+	else if (p->config.fencer != NULL)
+		p->config.fencer->ops->keep(p->config.fencer, arena_text(&a, meta.ns),
+					    arena_text(&a, meta.name), w->uid);
 	return NULL;
 }

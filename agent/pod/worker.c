@@ -168,7 +168,7 @@ static void free_worker(struct pod_worker *w)
 	const bool has_remains =
 		w->is_placeholder && !w->has_no_remains && w->record.stage != POD_STAGE_CLEARED;
 
-	work_forget(w);
+	work_owner_remove(&w->owner);
 	pod_worker_take_back(w);
 	if (w->record.stage == POD_STAGE_CLEARED && !p->closing.has_begun)
 		remove_dir(w);
@@ -290,6 +290,15 @@ static bool has_final_phase(const struct pod_tree *t)
 	return value_is(phase, "Succeeded") || value_is(phase, "Failed");
 }
 
+static void init_callbacks(struct pod_worker *w)
+{
+	POD_WORK(w);
+
+	w->later.fn = on_later;
+	loop_timer_init(&w->wake, w->pods->config.loop, on_wake);
+	report_open(w);
+}
+
 struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum object_state object)
 {
 	struct pod_worker *w = NEW(struct pod_worker);
@@ -308,9 +317,9 @@ struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum ob
 	pod_cgroup_choose(w);
 	w->grace_s = -1;
 	list_init(&w->cleanups);
-	w->later.fn = on_later;
-	loop_timer_init(&w->wake, p->config.loop, on_wake);
-	report_open(w);
+	w->owner = (struct work_owner){ ACTOR_AGENT, pod_worker_describe };
+	work_owner_add(&w->owner);
+	init_callbacks(w);
 	record_set(&w->record.allocated, tree->desired);
 	update_containers(w);
 	map_set(&p->workers, BYTES_STR(w->uid), w);
@@ -391,6 +400,7 @@ static void check_ephemeral_count(struct pod_worker *w, const struct pod_tree *n
 void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 {
 	bool changed;
+	POD_WORK(w);
 
 	if (strcmp(tree->desired, w->record.allocated) != 0)
 		pod_allocation_put(&tree->arena, &tree->pod, w->record.allocated);
@@ -699,7 +709,6 @@ static void on_later(struct loop_later *later)
 static void on_wake(struct loop_timer *timer)
 {
 	struct pod_worker *w = container_of(timer, struct pod_worker, wake);
-	POD_WORK(w);
 
 	/* No file has claimed the remains of this static pod. */
 	if (w->is_placeholder && pod_object_is(w, OBJECT_SAVED)) {
@@ -832,6 +841,7 @@ static void adopt_allocation(struct pod_worker *w)
 
 void pod_worker_adopt(struct pod_worker *w)
 {
+	POD_WORK(w);
 	const bool sandbox_exists = pod_worker_has_sandbox(w);
 	scoped_arena a = { 0 };
 

@@ -83,6 +83,8 @@ static char *name_work(struct arena *a, const struct work_name *n, enum work_ext
 		return arena_printf(a, "namespace %s in %s", n->ns, n->actor);
 	if (extent == WORK_FAMILY)
 		return arena_printf(a, "each sibling of %s in %s", name_object(a, n), n->actor);
+	if (name_object(a, n)[0] == '\0')
+		return arena_strdup(a, n->actor);
 	if (n->resource[0] == '\0')
 		return arena_printf(a, "key '%s' in %s", name_object(a, n), n->actor);
 	return arena_printf(a, "%s in %s", name_object(a, n), n->actor);

@@ -20,6 +20,7 @@
 
 #define LOG_COMPONENT "crash"
 #include "base/crash/journal.h"
+#include "base/crash/owner.h"
 #include "base/log.h"
 #include "base/os/system_clock.h"
 #include "base/panic.h"
@@ -141,7 +142,7 @@ static void on_fatal_signal(int number, siginfo_t *info, void *context)
 		if (atomic_compare_exchange_strong(&first_thread, &first, gettid())) {
 			alarm(CRASH_END_WITHIN_S);
 			crash_note(panic_cause() ?: name_signal(number),
-				   is_from_outside ? NULL : work_since(UINT64_MAX));
+				   is_from_outside ? NULL : work_to_blame(UINT64_MAX));
 			print_stack();
 		} else if (first != gettid()) {
 			sleep_forever();
@@ -164,7 +165,7 @@ static void on_stop(int number)
 	if (!handler.is_stopping)
 		return;
 	if (handler.stop_cause != NULL)
-		crash_note(handler.stop_cause, work_since(handler.stop_serial));
+		crash_note(handler.stop_cause, work_to_blame(handler.stop_serial));
 	for (uint32_t i = 1; i <= min(p->note_count, PROGRESS_NOTES); i++)
 		print_line("request: ", p->notes[(p->note_count - i) % PROGRESS_NOTES]);
 	trace_dump(STDERR_FILENO);

@@ -201,7 +201,7 @@ static void wake_cb(uv_poll_t *wake, int status, int events)
 	while ((link = list_pop_front(&r->posts_running)) != NULL) {
 		struct loop_post *post = container_of(link, struct loop_post, link);
 
-		post->fn(post);
+		loop_post_run(post);
 	}
 	if (atomic_exchange(&r->stop, false))
 		uv_stop(&r->uv);

@@ -66,6 +66,7 @@ bool loop_timer_run_one(struct loop *loop, uint64_t now_ms, uint64_t seq_limit);
 /* Runs queued laters, and those that they queue, up to a bound; true: some are left for the next
  * turn. */
 bool loop_laters_run(struct loop *loop);
+void loop_post_run(struct loop_post *post);
 /* Calls job->done on the home loop's thread. For loop_post. */
 void loop_job_finish(struct loop_post *post);
 

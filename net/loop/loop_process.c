@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/crash/owner.h"
 #include "base/os/program.h"
 #include "net/loop/loop_process.h"
 #include "net/loop/loop_uv.h"
@@ -33,6 +34,7 @@ struct loop_process_poll {
 	uv_poll_t uv;
 	int fd;
 	bool borrowed; /* The caller closes fd. */
+	uint64_t work_owner;
 	struct loop_pid_watch *watch;
 	struct loop_fd_watch *fd_watch;
 	struct loop_process_run *run;
@@ -72,6 +74,7 @@ static struct err *poll_open(struct loop *loop, int fd, uv_poll_cb cb,
 		return err_errno(-rc, "cannot watch a descriptor");
 	}
 	poll->fd = fd;
+	poll->work_owner = work_owner_current();
 	poll->uv.data = poll;
 	rc = uv_poll_start(&poll->uv, UV_READABLE, cb);
 	if (rc != 0) {
@@ -98,6 +101,7 @@ static void on_watched_end(uv_poll_t *handle, int status, int events)
 {
 	struct loop_process_poll *poll = handle->data;
 	struct loop_pid_watch *w = poll->watch;
+	INHERITED_WORK(poll->work_owner);
 
 	poll_close(&w->poll);
 	w->on_end(w);
@@ -126,6 +130,7 @@ void loop_unwatch_pid(struct loop_pid_watch *w)
 static void on_fd_readable(uv_poll_t *handle, int status, int events)
 {
 	struct loop_process_poll *poll = handle->data;
+	INHERITED_WORK(poll->work_owner);
 
 	poll->fd_watch->on_readable(poll->fd_watch);
 }
@@ -141,6 +146,7 @@ struct err *loop_watch_fd(struct loop *loop, struct loop_fd_watch *w, int fd)
 	}
 	poll->fd = fd;
 	poll->borrowed = true;
+	poll->work_owner = work_owner_current();
 	poll->fd_watch = w;
 	poll->uv.data = poll;
 	w->poll = poll;
@@ -228,6 +234,7 @@ static void on_child_end(uv_poll_t *handle, int status, int events)
 	struct loop_process_poll *poll = handle->data;
 	struct loop_process_run *run = poll->run;
 	siginfo_t info = { 0 };
+	INHERITED_WORK(poll->work_owner);
 
 	if (waitid(P_PIDFD, (id_t)poll->fd, &info, WEXITED | WNOHANG) == 0 && info.si_pid == 0)
 		return; /* Spurious wake-up: the process still runs. */
@@ -263,6 +270,7 @@ static void on_child_output(uv_poll_t *handle, int status, int events)
 	struct loop_process_poll *poll = handle->data;
 	struct loop_process_run *run = poll->run;
 	ssize_t n = read_output(run);
+	INHERITED_WORK(poll->work_owner);
 
 	if (n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR)))
 		return;

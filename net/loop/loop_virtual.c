@@ -255,7 +255,7 @@ static void post_event_run(struct world *w, struct event *event)
 
 	free(pe);
 	enter_source(w, loop, loop->source);
-	post->fn(post);
+	loop_post_run(post);
 	leave_source(w);
 }
 

@@ -22,7 +22,7 @@
 #include <unistd.h>
 #include <urcu/urcu-memb.h>
 
-#include "base/crash/work.h"
+#include "base/crash/owner.h"
 #include "base/progress.h"
 #include "net/loop/loop_impl.h"
 
@@ -160,7 +160,9 @@ static void wake_workers(void *data)
 static void job_queue_serve(void *data)
 {
 	struct job_queue *q = data;
+	char actor[2 * LOOP_NAME_BYTES + 8];
 
+	snprintf(actor, sizeof(actor), "a job of the thread %.15s", progress_self()->name);
 	progress_set_wake(wake_workers, q);
 	for (;;) {
 		struct list *link;
@@ -177,11 +179,61 @@ static void job_queue_serve(void *data)
 		job = container_of(link, struct loop_job, link);
 		progress_beat();
 		progress_slow_begin(); /* Jobs of workers may block. */
+		work_set_shared_job(actor);
 		job->work(job);
+		work_set_shared_job(NULL);
 		progress_slow_end();
 		loop_post(job->home, &job->post, loop_job_finish);
 	}
 	progress_set_wake(NULL, NULL);
+}
+
+/* ---- a job that runs as the work that has submitted it ---- */
+
+struct named_job {
+	struct loop_job outer, *inner;
+	struct work_name name;
+	bool is_essential;
+};
+
+static void describe_job(const struct work *w, struct work_name *ret)
+{
+	*ret = ((const struct named_job *)w->subject)->name;
+}
+
+static void run_named_job(struct loop_job *outer)
+{
+	struct named_job *j = container_of(outer, struct named_job, outer);
+	WORK(work, j->name.actor, describe_job, j, NULL);
+
+	work.is_essential = j->is_essential;
+	j->inner->work(j->inner);
+}
+
+static void on_named_job_done(struct loop_job *outer)
+{
+	struct named_job *j = container_of(outer, struct named_job, outer);
+	struct loop_job *inner = j->inner;
+
+	free(j);
+	loop_job_finish(&inner->post);
+}
+
+static struct loop_job *inherit_work(struct loop_job *job)
+{
+	const struct work *work = work_since(UINT64_MAX);
+	struct named_job *j;
+
+	if (work == NULL)
+		return job;
+	j = NEW(struct named_job);
+	j->outer = (struct loop_job){ .home = job->home,
+				      .work = run_named_job,
+				      .done = on_named_job_done };
+	j->inner = job;
+	j->is_essential = work->is_essential;
+	work_describe(work, &j->name);
+	return &j->outer;
 }
 
 /* ---- a worker ---- */
@@ -192,9 +244,11 @@ struct worker_thread {
 	struct loop_thread thread;
 };
 
+/* Other work is not inherited: a write of the log serves many requests, whichever has started it. */
 static void worker_thread_submit(struct worker *w, struct loop_job *job)
 {
-	job_queue_push(&container_of(w, struct worker_thread, base)->queue, job);
+	job_queue_push(&container_of(w, struct worker_thread, base)->queue,
+		       work_owner_current() != 0 ? inherit_work(job) : job);
 }
 
 static void worker_thread_free(struct worker *base)
@@ -264,53 +318,6 @@ static void pool_start(void)
 		loop_thread_spawn(&pool.threads[i], name, 0, job_queue_serve, &pool.queue);
 	}
 	pool.started = true;
-}
-
-/* Runs a job as the work that has submitted it. A worker's jobs are not, since most serve many objects. */
-struct named_job {
-	struct loop_job outer, *inner;
-	struct work_name name;
-	bool is_essential;
-};
-
-static void describe_job(const struct work *w, struct work_name *ret)
-{
-	*ret = ((const struct named_job *)w->subject)->name;
-}
-
-static void run_named_job(struct loop_job *outer)
-{
-	struct named_job *j = container_of(outer, struct named_job, outer);
-	WORK(work, j->name.actor, describe_job, j, NULL);
-
-	work.is_essential = j->is_essential;
-	j->inner->work(j->inner);
-}
-
-static void on_named_job_done(struct loop_job *outer)
-{
-	struct named_job *j = container_of(outer, struct named_job, outer);
-	struct loop_job *inner = j->inner;
-
-	free(j);
-	inner->done(inner);
-}
-
-static struct loop_job *inherit_work(struct loop_job *job)
-{
-	const struct work *work = work_since(UINT64_MAX);
-	struct named_job *j;
-
-	if (work == NULL)
-		return job;
-	j = NEW(struct named_job);
-	j->outer = (struct loop_job){ .home = job->home,
-				      .work = run_named_job,
-				      .done = on_named_job_done };
-	j->inner = job;
-	j->is_essential = work->is_essential;
-	work_describe(work, &j->name);
-	return &j->outer;
 }
 
 void worker_pool_submit(struct loop *home, struct loop_job *job)

@@ -40,6 +40,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "base/closing.h"
+#include "base/crash/owner.h"
 #include "base/os/file.h"
 #include "base/log.h"
 #include "base/os/program.h"
@@ -72,6 +73,7 @@ struct attachment {
 	struct list link; /* In attach.waiting or attach.running. */
 	struct attach *attach;
 	struct pod_network_request *request;
+	uint64_t work_owner;
 	struct sm sm;
 	struct arena arena;
 	bool add;
@@ -690,6 +692,7 @@ static void start_waiting(struct attach *t)
 {
 	LIST_FOR_SAFE(link, &t->waiting) {
 		struct attachment *m = container_of(link, struct attachment, link);
+		INHERITED_WORK(m->work_owner);
 
 		if (t->running_count == RUNNING_MAX)
 			break;
@@ -730,6 +733,7 @@ static void submit_request(struct pod_network *n, struct pod_network_request *r,
 
 	m->attach = t;
 	m->request = r;
+	m->work_owner = work_owner_current();
 	m->add = add;
 	sm_init(&m->sm, &machine, WAITING);
 	list_push_back(&t->waiting, &m->link);

@@ -43,7 +43,7 @@ struct entry {
 	enum entry_state state;
 	struct pod_fencing *pod; /* NULL unless its worker is listening. */
 	char *uid;
-	char *ns, *name; /* NULL if it was never added. */
+	char *ns, *name; /* NULL if it was never added or kept. */
 	struct fencing_pod step;
 	struct guard_slot *slot; /* NULL until it has a deadline. */
 	struct call call;
@@ -439,7 +439,8 @@ static bool needs_lease(const struct fencing *f)
 	LIST_FOR(link, &f->entries) {
 		const struct entry *entry = container_of(link, struct entry, link);
 
-		if (entry->state != ENTRY_ADOPTED && entry->step.state != FENCING_POD_LAPSED)
+		if ((entry->state != ENTRY_ADOPTED || entry->name != NULL) &&
+		    entry->step.state != FENCING_POD_LAPSED)
 			return true;
 	}
 	return false;
@@ -566,6 +567,22 @@ struct mount_gate *fencing_gate(struct pod_fencer *fencer)
 
 /* ---- the interface ---- */
 
+static void name_entry(struct entry *entry, const char *ns, const char *name)
+{
+	if (entry->name != NULL)
+		return;
+	entry->ns = mem_strdup(ns);
+	entry->name = mem_strdup(name);
+}
+
+static void keep_pod(struct pod_fencer *fencer, const char *ns, const char *name, const char *uid)
+{
+	struct entry *entry = find_entry(container_of(fencer, struct fencing, fencer), uid);
+
+	if (entry != NULL)
+		name_entry(entry, ns, name);
+}
+
 static void add_pod(struct pod_fencer *fencer, struct pod_fencing *pod)
 {
 	struct fencing *f = container_of(fencer, struct fencing, fencer);
@@ -581,8 +598,7 @@ static void add_pod(struct pod_fencer *fencer, struct pod_fencing *pod)
 		entry = add_entry(f, pod->uid);
 	entry->state = ENTRY_ADDED;
 	entry->pod = pod;
-	entry->ns = mem_strdup(pod->ns);
-	entry->name = mem_strdup(pod->name);
+	name_entry(entry, pod->ns, pod->name);
 	pod->internal = entry;
 	tick_soon(f);
 }
@@ -634,9 +650,11 @@ static void adopt_slots(struct fencing *f)
 
 struct pod_fencer *fencing_open(const struct fencing_config *config)
 {
-	static const struct pod_fencer_ops ops = {
-		.add = add_pod, .may_run = ask_to_run, .remove = remove_pod, .detach = detach_pod
-	};
+	static const struct pod_fencer_ops ops = { .add = add_pod,
+						   .keep = keep_pod,
+						   .may_run = ask_to_run,
+						   .remove = remove_pod,
+						   .detach = detach_pod };
 	struct fencing *f = NEW(struct fencing);
 	scoped_err struct err *e =
 		guard_link_open(config->keys->dir, config->keys->cgroup, false, &f->guard);

@@ -26,7 +26,7 @@ struct fencing_config {
 	void *data;
 };
 
-/* Finds the pods of an earlier agent. Their deadlines are not extended until they are added. */
+/* Finds the pods of an earlier agent. Their deadlines are not extended until they are added or kept. */
 struct pod_fencer *fencing_open(const struct fencing_config *config);
 /* For the volumes of the node, which must be closed first. */
 struct mount_gate *fencing_gate(struct pod_fencer *fencer);

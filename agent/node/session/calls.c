@@ -12,6 +12,7 @@
 #include "agent/node/session/session_impl.h"
 #include "api/client/rest.h"
 #include "api/machinery/metadata.h"
+#include "base/crash/owner.h"
 
 #define TIMEOUT_MS 30000
 #define STOP_MS    5000 /* Well below the 90 s after which systemd kills the agent. */
@@ -20,6 +21,7 @@ struct call {
 	struct outgoing out;
 	struct session *session;
 	struct client_call *call;
+	uint64_t work_owner;
 	struct arena arena;
 	const char *method, *path;
 	struct buf body; /* Of the answer. */
@@ -46,6 +48,7 @@ static void finish_call(struct call *c, const struct client_answer *answer)
 {
 	struct session *s = c->session;
 	struct client_call *call = c->call;
+	INHERITED_WORK(c->work_owner);
 
 	if (c->out.id != 0)
 		s->sent_calls--;
@@ -95,6 +98,7 @@ void session_call(struct client *client, struct client_call *call)
 
 	c->session = s;
 	c->call = call;
+	c->work_owner = work_owner_current();
 	c->begin_ms = loop_now_ms(s->loop);
 	call->internal = c;
 	arena_init(&c->arena, 512);

@@ -71,6 +71,7 @@ enum holder_state {
 
 struct holder {
 	struct devices *d;
+	uint64_t work_owner;
 	struct list link;
 	struct sm sm; /* enum holder_state */
 	char *uid;

@@ -17,6 +17,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "base/backoff.h"
+#include "base/crash/owner.h"
 #include "base/os/file.h"
 #include "base/log.h"
 #include "base/os/directory.h"
@@ -260,6 +261,7 @@ bool holder_acquire(struct devices *d, const struct value *pod, bool has_sandbox
 
 	if (h == NULL)
 		return true;
+	h->work_owner = work_owner_current();
 	h->has_sandbox = has_sandbox;
 	if (sm_state(&h->sm) == HOLDER_SAVED)
 		resume_holder(h, has_sandbox);
@@ -275,6 +277,7 @@ void holder_release(struct holder *h)
 {
 	if (sm_state(&h->sm) == HOLDER_RELEASING)
 		return;
+	h->work_owner = work_owner_current();
 	sm_move(&h->sm, HOLDER_RELEASING);
 	cpusets_update_soon(h->d);
 	h->retry_ms = 0;
@@ -307,6 +310,8 @@ static void finish_releasing(struct holder *h)
 
 void holder_tick(struct holder *h)
 {
+	INHERITED_WORK(h->work_owner);
+
 	if (h->busy || loop_timer_active(&h->retry))
 		return;
 	arena_reset(&h->scratch);

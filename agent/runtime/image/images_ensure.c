@@ -29,6 +29,7 @@
 #include "api/machinery/codec/codec.h"
 #define LOG_COMPONENT "image"
 #include "api/machinery/metadata.h"
+#include "base/crash/owner.h"
 #include "base/log.h"
 #include "base/sm.h"
 
@@ -71,6 +72,7 @@ struct pull {
 	struct images *images;
 	struct list link;
 	struct pod_image_request *request;
+	uint64_t work_owner;
 	struct arena a;
 	struct image_ref ref;
 	struct sm sm;
@@ -473,6 +475,8 @@ static struct image_puller *find_puller(const struct pull *p)
 
 static void run_if_possible(struct pull *p)
 {
+	INHERITED_WORK(p->work_owner);
+
 	p->puller = find_puller(p);
 	if (p->puller == NULL)
 		return;
@@ -718,6 +722,7 @@ void images_ensure(struct pod_images *base, struct pod_image_request *r)
 
 	p->images = m;
 	p->request = r;
+	p->work_owner = work_owner_current();
 	r->internal = p;
 	sm_init(&p->sm, &pull_conf, PULL_STARTING);
 	arena_init(&p->a, 4096);

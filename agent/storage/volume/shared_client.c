@@ -2,6 +2,7 @@
 /* wiring: see shared_client.h. */
 #include "agent/storage/volume/shared_client.h"
 
+#include "base/crash/owner.h"
 #include "base/limits.h"
 
 static void start_watch(struct client *client, struct client_watch *watch)
@@ -19,6 +20,7 @@ struct shared_call {
 	struct client_call *owner;
 	struct client_call sent;
 	struct fair_item turn;
+	uint64_t work_owner;
 };
 
 static void send_calls(struct shared_client *c)
@@ -34,6 +36,7 @@ static void send_calls(struct shared_client *c)
 static void on_answer(struct client_call *sent, const struct client_answer *answer)
 {
 	struct shared_call *call = container_of(sent, struct shared_call, sent);
+	INHERITED_WORK(call->work_owner);
 
 	call->client->calls--;
 	send_calls(call->client);
@@ -47,6 +50,7 @@ static void queue_call(struct client *client, struct client_call *owner)
 
 	call->client = container_of(client, struct shared_client, client);
 	call->owner = owner;
+	call->work_owner = work_owner_current();
 	call->sent = *owner;
 	call->sent.done = on_answer;
 	fair_queue_push(&call->client->waiting_calls, owner->target.ns, &call->turn);

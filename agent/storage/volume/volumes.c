@@ -18,6 +18,7 @@
 #include "agent/storage/volume/kubelet_paths.h"
 #include "agent/storage/volume/volume_host.h"
 #include "api/machinery/metadata.h"
+#include "base/crash/owner.h"
 #include "base/log.h"
 
 #define TOKEN_CHECK_MS UINT64_C(60000) /* Timers do not notice a jump of the wall clock. */
@@ -43,14 +44,6 @@ static void end_run(struct volume_pod *p, struct err *e);
 
 static void try_close(struct volumes *v);
 
-static void describe_pod(const struct work *w, struct work_name *ret)
-{
-	const struct volume_pod *p = w->subject;
-
-	work_name_set_object(ret, "", "pods", p->ns, p->name);
-}
-#define VOLUME_WORK(p) WORK(work, ACTOR_AGENT, describe_pod, p, NULL)
-
 /* ---- Requests ---- */
 
 static void answer_all(struct list *waiting, const struct err *e)
@@ -71,7 +64,7 @@ static void answer_all(struct list *waiting, const struct err *e)
 static void on_source(struct source_user *user)
 {
 	struct volume_pod *p = container_of(user, struct source_link, user)->pod;
-	VOLUME_WORK(p);
+	INHERITED_WORK(p->work_owner);
 
 	if (sm_state(&p->sm) == POD_SOURCES) {
 		pod_tick(p);
@@ -84,7 +77,7 @@ static void on_source(struct source_user *user)
 static void on_certificates(void *data, bool is_issued, const struct err *e)
 {
 	struct volume_pod *p = data;
-	VOLUME_WORK(p);
+	INHERITED_WORK(p->work_owner);
 	struct volumes *v = p->all;
 
 	if (e != NULL && v->config.on_warning != NULL)
@@ -148,7 +141,6 @@ static const struct source_link *find_missing_source(const struct volume_pod *p)
 static void on_timeout(struct loop_timer *t)
 {
 	struct volume_pod *p = container_of(t, struct volume_pod, timeout);
-	VOLUME_WORK(p);
 	const struct source_link *l = find_missing_source(p);
 
 	/* A signer that does not answer must not hold up the other volumes. */
@@ -180,7 +172,6 @@ static void free_job_output(struct volume_pod *p)
 static void on_files_written(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
-	VOLUME_WORK(p);
 	const struct volumes_config *config = &p->all->config;
 	struct err *e = p->error;
 
@@ -217,7 +208,7 @@ static struct err *enter_gate(struct volume_pod *p)
 static void on_calls(void *data, struct err *e)
 {
 	struct volume_pod *p = data;
-	VOLUME_WORK(p);
+	INHERITED_WORK(p->work_owner);
 
 	if (e != NULL) {
 		end_run(p, e);
@@ -256,7 +247,6 @@ static void pod_free(struct volume_pod *p)
 	arena_deinit(&p->work);
 	arena_deinit(&p->arena);
 	map_remove(&p->all->pods, BYTES_STR(p->uid));
-	work_forget(p);
 	free(p->uid);
 	free(p->ns);
 	free(p->name);
@@ -417,7 +407,6 @@ static void release_volumes(struct volume_pod *p, struct err *(*release)(const c
 static void run_remove(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
-	VOLUME_WORK(p);
 
 	release_volumes(p, host_remove_volumes);
 	if (p->error == NULL && san_has_disks(p->dir))
@@ -427,7 +416,6 @@ static void run_remove(struct loop_job *job)
 static void on_removed(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
-	VOLUME_WORK(p);
 	struct pod_volumes_request *r = p->teardown;
 	struct volumes *v = p->all;
 	struct err *e = p->error;
@@ -463,7 +451,6 @@ static void run_unmount(struct loop_job *job)
 static void on_unmounted(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
-	VOLUME_WORK(p);
 
 	mount_gate_leave(&p->pass, p->error);
 	worker_free(p->worker);
@@ -489,7 +476,7 @@ static void unmount_and_remove(struct volume_pod *p)
 static void on_csi_unmounted(struct csi_unmount *unmount, struct err *e)
 {
 	struct volume_pod *p = container_of(unmount, struct volume_pod, unmount);
-	VOLUME_WORK(p);
+	INHERITED_WORK(p->work_owner);
 
 	if (e == NULL) {
 		unmount_and_remove(p);
@@ -557,7 +544,7 @@ static void pod_tick(struct volume_pod *p)
 static void on_call_done(void *data, struct err *e)
 {
 	struct volume_pod *p = data;
-	VOLUME_WORK(p);
+	INHERITED_WORK(p->work_owner);
 	struct volumes *v = p->all;
 
 	if (sm_state(&p->sm) == POD_CALLS) {
@@ -572,7 +559,6 @@ static void on_call_done(void *data, struct err *e)
 static void on_token_check(struct loop_timer *t)
 {
 	struct volume_pod *p = container_of(t, struct volume_pod, token_check);
-	VOLUME_WORK(p);
 	uint64_t renew_ms;
 
 	if (volume_tokens_renew_ms(p->tokens, &renew_ms))
@@ -582,7 +568,6 @@ static void on_token_check(struct loop_timer *t)
 static void on_renewal(struct loop_timer *t)
 {
 	struct volume_pod *p = container_of(t, struct volume_pod, renewal);
-	VOLUME_WORK(p);
 
 	p->again = true;
 	pod_tick(p);
@@ -591,7 +576,6 @@ static void on_renewal(struct loop_timer *t)
 static void on_expansion(struct loop_timer *t)
 {
 	struct volume_pod *p = container_of(t, struct volume_pod, expansion);
-	VOLUME_WORK(p);
 
 	if (p->teardown != NULL || p->all->closing.has_begun)
 		return;
@@ -609,6 +593,7 @@ static struct volume_pod *pod_new(struct volumes *v, const struct pod_volumes_re
 
 	arena_init(&a, 512);
 	p->all = v;
+	p->work_owner = work_owner_current();
 	sm_init(&p->sm, &pod_conf, POD_IDLE);
 	p->uid = mem_strdup(r->uid);
 	p->ns = mem_strdup(metadata_namespace(&a, r->pod));

@@ -25,6 +25,7 @@ struct source_link {
 
 struct volume_pod {
 	struct volumes *all;
+	uint64_t work_owner;
 	struct sm sm;
 	char *uid, *ns, *name, *dir;
 	char *kubelet_dir;  /* <kubelet>/pods/<uid>; NULL = none. */

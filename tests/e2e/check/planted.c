@@ -10,9 +10,12 @@
 
 #include "agent/pod/pods_impl.h"
 #include "agent/pod/step.h"
+#include "agent/runtime/image/image_pull.h"
+#include "agent/storage/volume/volume_host.h"
 #include "api/client/cache_row.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/table/table_rows.h"
+#include "base/os/file.h"
 #include "ctrl/gc/decide.h"
 #include "daemon/health/judge.h"
 #include "sched/sched_impl.h"
@@ -163,6 +166,25 @@ void __wrap_pod_step(const struct value *pod, const struct pod_record *record, i
 {
 	meet_fault("agent", mark_of(pod));
 	__real_pod_step(pod, record, now_ms, ret);
+}
+
+/* On a thread of its own, after callbacks that declare no work. The mark is in the image's name. */
+WRAPPED(image_pull_run);
+struct err *__wrap_image_pull_run(struct image_pull *pull)
+{
+	meet_fault("pull", BYTES_STR(pull->ref->name));
+	return __real_image_pull_run(pull);
+}
+
+/* The mark is in a file, so a placeholder meets the fault too. */
+WRAPPED(host_remove_volumes);
+struct err *__wrap_host_remove_volumes(const char *dir)
+{
+	scoped_arena a = { 0 };
+	const char *mark = file_read_text(&a, arena_printf(&a, "%s/planted", dir), 64);
+
+	meet_fault("removal", BYTES_STR(mark));
+	return __real_host_remove_volumes(dir);
 }
 
 WRAPPED(pod_tree_new);

@@ -10,8 +10,9 @@
 #include <sys/resource.h>
 #include <urcu/urcu-memb.h>
 
-#include "base/crash/work.h"
+#include "base/crash/owner.h"
 #include "net/loop/loop.h"
+#include "net/loop/loop_process.h"
 #include "tests/lib/test.h"
 
 static struct buf transcript;
@@ -449,6 +450,106 @@ TEST(loop, pool_runs_a_job_as_the_work_that_submits_it)
 	CHECK_STR(t.seen.actor, "the agent");
 	CHECK_STR(t.seen.name, "web");
 	loop_free(loop);
+}
+
+/* Each callback notes who would be blamed, and starts the next. */
+static struct {
+	struct loop *loop;
+	struct worker *worker;
+	struct work_owner owner;
+	struct loop_timer own, shared;
+	struct loop_post post;
+	struct loop_job job;
+	struct loop_process process;
+	struct buf blamed;
+} chain;
+
+static void describe_owner(const struct work_owner *o, struct work_name *ret)
+{
+	WORK_TEXT_SET(ret->name, "web");
+}
+
+static void note_blame(const char *place)
+{
+	const struct work *w = work_to_blame(UINT64_MAX);
+
+	buf_printf(&chain.blamed, "%s=%s%s ", place, w != NULL ? w->actor : "",
+		   w != NULL && w->is_essential ? "!" : "");
+}
+
+static void on_chain_shared(struct loop_timer *t)
+{
+	note_blame("shared");
+	loop_stop(chain.loop);
+}
+
+static void on_chain_exit(struct loop_process *p, const struct loop_process_end *end)
+{
+	note_blame("exit");
+	loop_timer_start(&chain.shared, 0);
+}
+
+static void run_chain_job(struct loop_job *job)
+{
+	note_blame("job");
+}
+
+static void on_chain_done(struct loop_job *job)
+{
+	static const char *const argv[] = { "true", NULL };
+
+	note_blame("done");
+	chain.process = (struct loop_process){
+		.argv = argv, .fds = { -1, -1, -1 }, .extra_fds = { -1, -1 }, .done = on_chain_exit
+	};
+	CHECK(loop_process_start(chain.loop, &chain.process) == NULL);
+}
+
+static void on_chain_post(struct loop_post *post)
+{
+	note_blame("post");
+	worker_submit(chain.worker, &chain.job, run_chain_job, on_chain_done);
+}
+
+static void on_chain_timer(struct loop_timer *t)
+{
+	note_blame("timer");
+	loop_post(chain.loop, &chain.post, on_chain_post);
+}
+
+static void check_chain(const char *blamed)
+{
+	loop_run(chain.loop);
+	buf_add(&chain.blamed, "", 1);
+	CHECK_STR((const char *)chain.blamed.data, blamed);
+	buf_reset(&chain.blamed);
+}
+
+TEST(loop, callbacks_inherit_an_owner_until_it_is_removed)
+{
+	chain.loop = loop_new("test");
+	chain.worker = worker_new(chain.loop, "pull");
+	chain.owner = (struct work_owner){ "pod", describe_owner };
+	work_owner_add(&chain.owner);
+	loop_timer_init(&chain.shared, chain.loop, on_chain_shared);
+	{
+		OWNER_WORK(&chain.owner);
+
+		loop_timer_init(&chain.own, chain.loop, on_chain_timer);
+	}
+	for (int round = 0; round < 2; round++) {
+		loop_timer_start(&chain.own, 1000);
+		loop_timer_stop(&chain.own);
+		loop_timer_start(&chain.own, 1000);
+		loop_timer_start(&chain.own, 0);
+		check_chain("timer=pod post=pod job=pod done=pod exit=pod shared= ");
+	}
+	loop_timer_start(&chain.own, 0);
+	work_owner_remove(&chain.owner);
+	check_chain("timer= post= job=a job of the thread pull! done= exit= shared= ");
+	buf_deinit(&chain.blamed);
+	worker_free(chain.worker);
+	loop_free(chain.loop);
 }
 
 struct nice_test {
