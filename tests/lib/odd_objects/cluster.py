@@ -21,6 +21,7 @@ ALSO_IN_KUBERNETES = re.compile(b"|".join((
     rb"no preferred addresses|declared merge key|target.name: Required|container not found|failed to create typed patch",
     rb'"message":"resourceVersion: Invalid value: ',  # InterpretGetError passes the storage's error on.
     rb'"message":"unsupported role reference kind: ',  # GetRoleReferenceRules runs before the validation.
+    rb"the spec replicas field .* does not exist",  # ScaleREST.Get of custom resources.
 )))
 IS_THOROUGH = "THOROUGH" in os.environ
 FEATURES = {
