@@ -3,6 +3,7 @@
 #ifndef AGENT_NODE_EVICTION_NODE_SPACE_H
 #define AGENT_NODE_EVICTION_NODE_SPACE_H
 
+#include "agent/node/eviction/eviction_step.h"
 #include "api/machinery/space/disks.h"
 #include "daemon/config/config_agent.h"
 

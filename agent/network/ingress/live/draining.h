@@ -3,7 +3,7 @@
 #ifndef AGENT_NETWORK_INGRESS_LIVE_DRAINING_H
 #define AGENT_NETWORK_INGRESS_LIVE_DRAINING_H
 
-#include "agent/network/services.h"
+#include "edge/services/services.h"
 
 #define DRAINING_MAX 64 /* The bits of a set of processes. */
 
