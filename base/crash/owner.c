@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tables of owners and of their operations. A master has no owners, and never takes the lock. */
+/* The table of owners. A master has no owners, and never takes the lock. */
 #include "base/crash/owner.h"
 
 #include <pthread.h>
@@ -9,33 +9,26 @@
 
 static struct {
 	pthread_mutex_t lock;
-	struct map owners;     /* id -> struct work_owner */
-	struct map operations; /* address -> uint64_t, the id */
+	struct map owners; /* id -> struct work_owner */
 	_Atomic uint64_t last_id;
 } all = { .lock = PTHREAD_MUTEX_INITIALIZER };
-
-static void *set_entry(struct map *m, uint64_t key, void *value)
-{
-	void *old;
-
-	pthread_mutex_lock(&all.lock);
-	old = value != NULL ? map_set_u64(m, key, value) : map_remove_u64(m, key);
-	pthread_mutex_unlock(&all.lock);
-	return old;
-}
 
 /* ---- owners ---- */
 
 void work_owner_add(struct work_owner *o)
 {
 	o->id = ++all.last_id;
-	set_entry(&all.owners, o->id, o);
+	pthread_mutex_lock(&all.lock);
+	map_set_u64(&all.owners, o->id, o);
+	pthread_mutex_unlock(&all.lock);
 }
 
 void work_owner_remove(struct work_owner *o)
 {
 	work_forget(o);
-	set_entry(&all.owners, o->id, NULL);
+	pthread_mutex_lock(&all.lock);
+	map_remove_u64(&all.owners, o->id);
+	pthread_mutex_unlock(&all.lock);
 }
 
 void work_owner_describe(const struct work *w, struct work_name *ret)
@@ -73,27 +66,6 @@ void work_owner_end(struct work *const *w)
 {
 	if (*w != NULL)
 		work_end(w);
-}
-
-/* ---- operations ---- */
-
-void work_owner_bind(const void *operation, uint64_t id)
-{
-	uint64_t *copy;
-
-	if (id == 0)
-		return;
-	copy = NEW(uint64_t);
-	*copy = id;
-	free(set_entry(&all.operations, (uintptr_t)operation, copy));
-}
-
-uint64_t work_owner_take(const void *operation)
-{
-	scoped_free uint64_t *id =
-		all.last_id != 0 ? set_entry(&all.operations, (uintptr_t)operation, NULL) : NULL;
-
-	return id != NULL ? *id : 0;
 }
 
 /* ---- jobs without an owner ---- */

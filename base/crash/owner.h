@@ -31,10 +31,6 @@ void work_owner_describe(const struct work *w, struct work_name *ret);
 struct work *work_owner_begin(struct work *w, uint64_t id);
 void work_owner_end(struct work *const *w);
 
-/* Keeps the id beside a pending operation, so that operations without an owner need no memory. */
-void work_owner_bind(const void *operation, uint64_t id);
-uint64_t work_owner_take(const void *operation); /* 0: none was bound. */
-
 /*
  * A job of this thread that serves no single object; NULL ends it. Its crashes are named, but unlike
  * other work it has no limit of memory: it may load the whole store.

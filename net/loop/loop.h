@@ -63,6 +63,8 @@ struct loop_timer {
 	struct heap_node node;
 	struct loop *loop;
 	void (*fn)(struct loop_timer *timer);
+	/* Of its initialization, since many pods start the timers of the node (base/crash/owner.h). */
+	uint64_t work_owner;
 };
 void loop_timer_init(struct loop_timer *t, struct loop *loop, void (*fn)(struct loop_timer *timer));
 void loop_timer_start(struct loop_timer *t, uint64_t delay_ms);
@@ -77,6 +79,7 @@ bool loop_timer_active(const struct loop_timer *t);
 struct loop_post {
 	struct list link;
 	void (*fn)(struct loop_post *post);
+	uint64_t work_owner;
 };
 void loop_post(struct loop *loop, struct loop_post *p, void (*fn)(struct loop_post *post));
 
@@ -107,6 +110,7 @@ struct loop_job {
 	void (*done)(struct loop_job *job);
 	struct worker *worker; /* Used by the loop, as the next: NULL for a job of the pool. */
 	struct loop_post post;
+	uint64_t work_owner;
 };
 struct worker *worker_new(struct loop *home, const char *name);
 /* `nice` as in loop_set_nice. */

@@ -94,22 +94,9 @@ struct rng *loop_rng(struct loop *loop)
 
 /* ---- timers ---- */
 
-/*
- * A timer belongs to the owner that has initialized it, not to one that starts it: many pods start the
- * timers of the node. Nobody tells when a timer is freed, so the owner's id is bound only while it
- * runs. Otherwise the id is in `node.seq`, which only the heap needs.
- */
-static void unqueue_timer(struct loop_timer *t)
-{
-	if (!heap_contains(&t->node))
-		return;
-	heap_remove(&t->loop->timers, &t->node);
-	t->node.seq = work_owner_take(t);
-}
-
 static void run_timer(struct loop_timer *t)
 {
-	INHERITED_WORK(t->node.seq);
+	INHERITED_WORK(t->work_owner);
 
 	t->fn(t);
 }
@@ -117,7 +104,7 @@ static void run_timer(struct loop_timer *t)
 void loop_timer_init(struct loop_timer *t, struct loop *loop, void (*fn)(struct loop_timer *timer))
 {
 	t->node = (struct heap_node)HEAP_NODE_INIT;
-	t->node.seq = work_owner_current();
+	t->work_owner = work_owner_current();
 	t->loop = loop;
 	t->fn = fn;
 }
@@ -130,8 +117,7 @@ void loop_timer_start(struct loop_timer *t, uint64_t delay_ms)
 	ASSERT(loop->impl->may_touch(loop));
 	if (loop->dead)
 		return;
-	unqueue_timer(t);
-	work_owner_bind(t, t->node.seq);
+	heap_remove(&loop->timers, &t->node);
 	heap_push(&loop->timers, &t->node,
 		  delay_ms < UINT64_MAX - now_ms ? now_ms + delay_ms : UINT64_MAX);
 	if (loop->impl->timers_changed != NULL)
@@ -145,7 +131,7 @@ void loop_timer_stop(struct loop_timer *t)
 	if (!heap_contains(&t->node))
 		return;
 	ASSERT(loop->impl->may_touch(loop));
-	unqueue_timer(t);
+	heap_remove(&loop->timers, &t->node);
 	if (loop->impl->timers_changed != NULL)
 		loop->impl->timers_changed(loop);
 }
@@ -170,8 +156,7 @@ bool loop_timer_run_one(struct loop *loop, uint64_t now_ms, uint64_t seq_limit)
 	/* A timer that a callback starts with delay 0 waits for the next turn. */
 	if (min == NULL || min->key > now_ms || min->seq >= seq_limit)
 		return false;
-	t = container_of(min, struct loop_timer, node);
-	unqueue_timer(t);
+	t = container_of(heap_pop(&loop->timers), struct loop_timer, node);
 	run_timer(t);
 	return true;
 }
@@ -183,14 +168,13 @@ void loop_post(struct loop *loop, struct loop_post *p, void (*fn)(struct loop_po
 	const uint64_t owner = work_owner_current();
 
 	p->fn = fn;
-	if (owner != 0 && loop->impl->may_touch(loop))
-		work_owner_bind(p, owner);
+	p->work_owner = owner != 0 && loop->impl->may_touch(loop) ? owner : 0;
 	loop->impl->post(loop, p);
 }
 
 void loop_post_run(struct loop_post *post)
 {
-	INHERITED_WORK(work_owner_take(post));
+	INHERITED_WORK(post->work_owner);
 
 	post->fn(post);
 }
@@ -238,7 +222,7 @@ bool loop_laters_run(struct loop *loop)
 void loop_job_finish(struct loop_post *post)
 {
 	struct loop_job *job = container_of(post, struct loop_job, post);
-	INHERITED_WORK(work_owner_take(job));
+	INHERITED_WORK(job->work_owner);
 
 	if (job->worker != NULL)
 		job->worker->outstanding--;
@@ -271,7 +255,7 @@ void worker_submit(struct worker *w, struct loop_job *job, void (*work)(struct l
 	job->worker = w;
 	job->work = work;
 	job->done = done;
-	work_owner_bind(job, work_owner_current());
+	job->work_owner = work_owner_current();
 	w->outstanding++;
 	w->impl->submit(w, job);
 }
@@ -284,6 +268,6 @@ void loop_job_submit(struct loop *home, struct loop_job *job, void (*work)(struc
 	job->worker = NULL;
 	job->work = work;
 	job->done = done;
-	work_owner_bind(job, work_owner_current());
+	job->work_owner = work_owner_current();
 	home->impl->pool_submit(home, job);
 }

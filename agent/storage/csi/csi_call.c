@@ -10,7 +10,7 @@ static void finish_call(struct csi_call *call)
 {
 	struct err *e = call->error;
 	struct buf answer = call->answer;
-	INHERITED_WORK(work_owner_take(call));
+	INHERITED_WORK(call->work_owner);
 
 	list_remove(&call->link);
 	call->error = NULL;
@@ -104,7 +104,7 @@ void csi_call_start(struct loop *loop, struct list *running, struct csi_call *ca
 	call->ended = false;
 	call->client = NULL;
 	list_push_back(running, &call->link);
-	work_owner_bind(call, work_owner_current());
+	call->work_owner = work_owner_current();
 	call->error = address_parse(address, &config.address);
 	if (call->error == NULL)
 		call->error = grpc_client_open(loop, &config, &call->client);

@@ -27,6 +27,7 @@ struct csi_call {
 	struct buf answer;
 	size_t answer_count;
 	struct err *error;
+	uint64_t work_owner;
 	bool ended;
 };
 /* The request is copied. The call is in the list `running` until its end. */
