@@ -2,7 +2,8 @@
 """clang-tidy on new C code: one parse gives the compiler's warnings and the checks of .clang-tidy.
 
 A definition is new if no old version of a changed file has it. The analyzer, which takes most of
-the time, starts only in new functions, and follows their calls into old ones.
+the time, starts only in new functions, and follows their calls into old ones. But a changed file
+that is newer than the linters is read whole, since a change can break an unchanged caller.
 """
 import functools
 import os
@@ -13,7 +14,7 @@ from pathlib import Path
 from typing import Iterator, NamedTuple
 
 from .c_definitions import Definition, split, without_file_names
-from .changes import TREE, Changes, git_paths, in_parallel, read_text
+from .changes import TREE, Changes, files_older_than_linters, git_paths, in_parallel, read_text
 
 # Program states for each function, instead of 225,000. Short paths are explored first.
 ANALYZER_NODES = 10000
@@ -57,6 +58,12 @@ def find_new_definitions(changes: Changes) -> Selection:
     found = {path: [d for d in definitions_of(path) if d.key() not in known]
              for path, source in new.items() if source not in old}
     return {path: definitions for path, definitions in found.items() if definitions}
+
+
+def widen_to_whole_files(new: Selection) -> Selection:
+    older = files_older_than_linters()
+    return {path: definitions if path in older or not path.endswith(".c") else definitions_of(path)
+            for path, definitions in new.items()}
 
 
 def files_with(text: str) -> list[str]:
@@ -155,7 +162,7 @@ def touches(finding: Finding, new: Selection) -> bool:
 
 def find_new(changes: Changes, build: str, scratch: str) -> tuple[list[str], list[str]]:
     """The compiler's warnings, and the findings of the checks."""
-    new = find_new_definitions(changes)
+    new = widen_to_whole_files(find_new_definitions(changes))
     units = select_units(new)
     output = subprocess.run(["make", "-s", "-C", build, "print-lint-flags"], check=True,
                             stdout=subprocess.PIPE, text=True).stdout

@@ -24,6 +24,20 @@ def git_paths(command: str, *arguments: str, check: bool = True) -> list[str]:
     return git(command, "-z", *arguments, check=check).split("\0")[:-1]
 
 
+def files_older_than_linters() -> set[str]:
+    """Their present paths. Moves are followed commit by commit, so later edits do not hide them."""
+    first = git("log", "--diff-filter=A", "--format=%H", "--", "tests/lint").split()[-1]
+    paths = set(git_paths("ls-tree", "-r", "--name-only", first))
+    moves = ("--find-renames", "-l0", "--diff-filter=R", "--name-status")
+    fields = git_paths("log", *moves, "--format=", "--topo-order", "--reverse", f"{first}..HEAD")
+    fields += git_paths("diff", *moves, "HEAD")
+    for old, new in zip(fields[1::3], fields[2::3]):
+        if old in paths:
+            paths.remove(old)
+            paths.add(new)
+    return paths
+
+
 def is_work_tree() -> bool:
     return (TREE / ".git").exists()
 
