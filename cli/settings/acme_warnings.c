@@ -35,6 +35,44 @@ static void warn_of_provider(const char *provider)
 			 provider);
 }
 
+/* lego also reads each variable from the file in NAME_FILE. */
+static bool has_variable(const struct value *environment, const char *name)
+{
+	scoped_free char *of_file = mem_printf("%s_FILE", name);
+
+	return !value_empty(value_get(environment, name)) ||
+	       value_get(environment, of_file) != NULL;
+}
+
+static void warn_of_environment(const char *provider, const struct value *environment)
+{
+	/* Route 53 can do without any, by the role of its machine. Cloudflare's are checked with the setting. */
+	static const struct {
+		const char *provider, *name, *earlier_name;
+	} required[] = {
+		{ "hetzner", "HETZNER_API_TOKEN", "HETZNER_API_KEY" },
+		{ "rfc2136", "DNSUPDATE_NAMESERVER", "RFC2136_NAMESERVER" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(required); i++)
+		if (strcmp(provider, required[i].provider) == 0 &&
+		    !has_variable(environment, required[i].name) &&
+		    !has_variable(environment, required[i].earlier_name))
+			progress("warning: orders by %s will fail without %s in 'environment'",
+				 provider, required[i].name);
+	for (size_t i = 0; i < value_member_count(environment); i++) {
+		const struct member *m = value_member_at(environment, i);
+		const struct bytes text = value_bytes(&m->value);
+
+		if (bytes_eq_str(text, "..."))
+			progress("warning: %.*s still has the \"...\" of the example",
+				 BYTES_ARGS(member_key(m)));
+		else if (text.len > 0 && (text.data[0] == ' ' || text.data[text.len - 1] == ' '))
+			progress("warning: %.*s begins or ends with a space",
+				 BYTES_ARGS(member_key(m)));
+	}
+}
+
 /* The table of an earlier release has no namespaces. */
 static void add_lost_hosts(struct arena *a, const struct acme_settings *settings,
 			   const struct value *secret, struct value *lost)
@@ -64,8 +102,12 @@ void acme_warnings_print(const struct request_target *to, const struct value *se
 	scoped_arena a = { 0 };
 	scoped_err struct err *e = request_api(to, "GET", TABLE_PATH, NULL, &a, &table);
 
-	VALUE_FOR(domain, value_get(section, "domains"))
-		warn_of_provider(value_get_cstr(&a, domain, "provider"));
+	VALUE_FOR(domain, value_get(section, "domains")) {
+		const char *provider = value_get_cstr(&a, domain, "provider");
+
+		warn_of_provider(provider);
+		warn_of_environment(provider, value_get(domain, "environment"));
+	}
 	if (e != NULL) {
 		progress("warning: cannot tell whether hosts lose their certificates: %s",
 			 e->message);

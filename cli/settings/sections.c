@@ -186,6 +186,23 @@ static struct err *embed_pem(struct arena *a, const char *dir, struct value *tls
 	return NULL;
 }
 
+/* A token may be the username, so an empty or absent password is valid. */
+static struct err *check_password(struct bytes host, const struct value *auth)
+{
+	const struct member *password;
+
+	if (value_empty(value_get(auth, "username")))
+		return NULL;
+	password = value_member(auth, BYTES_STR("password"));
+	if (password != NULL && password->value.type == VALUE_NULL)
+		return SETTING_ERROR("configs: %.*s: the password is empty; put one that begins "
+				     "with !, & or # in quotes",
+				     BYTES_ARGS(host));
+	if (password == NULL)
+		progress("warning: configs: %.*s: the username has no password", BYTES_ARGS(host));
+	return NULL;
+}
+
 struct err *section_embed_registry_files(struct arena *a, const char *path, struct value *section)
 {
 	static const char *const parts[] = { "ca", "cert", "key" };
@@ -218,6 +235,11 @@ struct err *section_load(struct arena *a, const char *name, const char *path, st
 	TRY(file_read(path, (size_t)LIMIT_CLUSTER_SETTINGS_BYTES, &text));
 	TRY(err_wrap(yaml_parse_config_texts(a, buf_bytes(&text), ret), "'%s'", path));
 	*ret = value_copy_deep(a, ret);
+	for (size_t i = 0; i < value_member_count(value_get(ret, "configs")); i++) {
+		const struct member *host = value_member_at(value_get(ret, "configs"), i);
+
+		TRY(check_password(member_key(host), value_get(&host->value, "auth")));
+	}
 	return section_embed_registry_files(a, path, ret);
 }
 

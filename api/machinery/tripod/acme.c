@@ -229,7 +229,9 @@ static struct err *check_cloudflare(const struct value *environment)
 			continue;
 		if (strcmp(option, "DNS_API_TOKEN") == 0 || strcmp(option, "ZONE_API_TOKEN") == 0) {
 			if (!consists_of(value_bytes(&m->value), LABEL UPPER "_."))
-				return REFUSE("environment: %s is no API token", name);
+				return REFUSE("environment: %s is empty, or has a space or another "
+					      "character that no API token has",
+					      name);
 		} else if (strcmp(option, "PROPAGATION_TIMEOUT") == 0 ||
 			   strcmp(option, "POLLING_INTERVAL") == 0) {
 			if (!consists_of(value_bytes(&m->value), DIGITS))
