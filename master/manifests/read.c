@@ -175,6 +175,14 @@ static void remove_chart_nulls(struct value *v, bool is_spec)
 	value_filter(v, is_set);
 }
 
+/* An exported object has these from another object or time, and an apply would refuse them. */
+static void remove_exported_fields(struct value *meta)
+{
+	value_remove(meta, "uid");
+	value_remove(meta, "resourceVersion");
+	value_remove(meta, "managedFields");
+}
+
 static void encode_object(struct reading *r, const struct value *v, struct manifest_object *o)
 {
 	struct value named = value_copy(r->arena, v);
@@ -182,6 +190,7 @@ static void encode_object(struct reading *r, const struct value *v, struct manif
 
 	value_set_str(r->arena, &named, "apiVersion", o->api_version);
 	value_set_str(r->arena, &named, "kind", o->kind);
+	remove_exported_fields(value_get(&named, "metadata"));
 	if (strcmp(o->api_version, HELM_GROUP "/v1") == 0)
 		remove_chart_nulls(value_get(&named, "spec"), true);
 	json_write(&json, &named);

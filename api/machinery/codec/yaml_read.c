@@ -12,6 +12,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/status.h"
 #include "api/machinery/codec/yaml.h"
+#include "base/encoding.h"
 #include "base/limits.h"
 #include "base/map.h"
 
@@ -136,7 +137,7 @@ static bool to_integer(struct bytes text, struct value *ret)
 	bool negative = false;
 	unsigned long long x;
 
-	if (text.len == 0 || text.len >= sizeof(copy))
+	if (text.len == 0 || text.len >= sizeof(copy) || text.data[0] == '_')
 		return false;
 	for (size_t i = 0; i < text.len; i++)
 		if (text.data[i] != '_')
@@ -169,16 +170,20 @@ static bool to_float(struct bytes text, struct value *ret)
 	char copy[80];
 	char *end;
 	size_t i = text.len > 0 && (text.data[0] == '-' || text.data[0] == '+');
+	size_t n = 0;
 	double d;
 
 	if (text.len >= sizeof(copy) || i == text.len ||
 	    (text.data[i] != '.' && (text.data[i] < '0' || text.data[i] > '9')))
 		return false;
-	for (size_t j = 0; j < text.len; j++)
+	for (size_t j = 0; j < text.len; j++) {
+		if (text.data[j] == '_' && text.data[0] != '.')
+			continue;
 		if (strchr("0123456789.eE+-", text.data[j]) == NULL || text.data[j] == 0)
 			return false;
-	memcpy(copy, text.data, text.len);
-	copy[text.len] = '\0';
+		copy[n++] = (char)text.data[j];
+	}
+	copy[n] = '\0';
 	d = strtod(copy, &end);
 	if (*end != '\0' || end == copy || __builtin_isinf(d))
 		return false;
@@ -234,6 +239,27 @@ bool yaml_is_string(struct bytes text)
 	return e == NULL && v.type == VALUE_STRING;
 }
 
+static struct err *decode_binary(struct arena *a, struct bytes text, struct value *ret)
+{
+	uint8_t *data = arena_alloc(a, text.len + 1);
+	size_t len;
+
+	if (!base64_decode(text, data, &len))
+		return err_new(ERR_BAD_REQUEST,
+			       "yaml: !!binary value contains invalid base64 data");
+	*ret = value_text(BYTES(data, len));
+	return NULL;
+}
+
+/* As in kubectl, a scalar with any other tag is a string. */
+static bool is_tag_of_word_or_number(const char *tag)
+{
+	static const char *const tags[] = { YAML_NULL_TAG, YAML_BOOL_TAG, YAML_INT_TAG,
+					    YAML_FLOAT_TAG, NULL };
+
+	return is_one_of(BYTES_STR(tag), tags);
+}
+
 static struct err *read_scalar(struct reader *r, struct value *ret)
 {
 	const char *tag = (const char *)r->event.data.scalar.tag;
@@ -241,7 +267,12 @@ static struct err *read_scalar(struct reader *r, struct value *ret)
 	struct bytes text = BYTES(arena_dup(r->arena, r->event.data.scalar.value, len), len);
 
 	r->all.bytes += len;
-	if (tag != NULL && strcmp(tag, YAML_STR_TAG) == 0) {
+	if (tag != NULL && strcmp(tag, "tag:yaml.org,2002:binary") == 0)
+		return decode_binary(r->arena, text, ret);
+	if (tag != NULL && !is_tag_of_word_or_number(tag)) {
+		/* In a configuration, a tag alone is rather a password that lacks its quotes. */
+		if (r->keeps_text && len == 0 && tag[0] == '!')
+			return plain_scalar(text, ret);
 		*ret = value_text(text);
 		return NULL;
 	}
@@ -305,6 +336,25 @@ static struct err *merge_members(struct reader *r, struct value *object, const s
 	return NULL;
 }
 
+/* In kubectl, unlike in the standard, a merge key replaces the members that stand before it. */
+static struct err *replace_members(struct reader *r, struct value *object, const struct value *from)
+{
+	const size_t merged = r->merged;
+	struct value all = value_object();
+
+	if (object->len == 0)
+		return NULL;
+	TRY(merge_members(r, &all, from));
+	r->merged = merged; /* They count at the end of the mapping. */
+	for (uint32_t i = 0; i < all.len; i++) {
+		const struct member *m = value_member_at(&all, i);
+
+		if (value_get_key(object, member_key(m)) != NULL)
+			value_set_key(r->arena, object, member_key(m), m->value);
+	}
+	return NULL;
+}
+
 /*
  * Adds a member. With r->repeated, it replaces the previous one of the same key, which is reported.
  */
@@ -349,10 +399,12 @@ static struct err *mapping_into(struct reader *r, struct map *places, struct val
 		if (key.type == VALUE_LIST || key.type == VALUE_OBJECT)
 			return err_new(ERR_BAD_REQUEST, "yaml: invalid map key");
 		TRY(read_node(r, &v));
-		if (is_merge && v.type != VALUE_NULL)
-			value_append(r->arena, &merged, v);
-		else if (!is_merge)
+		if (!is_merge) {
 			add_member(r, &object, places, key_text(r, &key), line, v);
+		} else if (v.type != VALUE_NULL) {
+			TRY(replace_members(r, &object, &v));
+			value_append(r->arena, &merged, v);
+		}
 	}
 	/* Of several merge keys, the last one takes precedence. */
 	for (size_t i = merged.len; i > 0; i--)

@@ -40,8 +40,8 @@ static bool is_plain(struct bytes text)
 	if (text.len >= 10 && text.data[0] >= '0' && text.data[0] <= '9' && text.data[4] == '-' &&
 	    text.data[7] == '-')
 		return false;
-	/* kubectl's parser drops every underscore before it tries to read a number. */
-	if (strchr("0123456789+-.", text.data[0]) != NULL &&
+	/* kubectl and earlier releases drop every underscore before they try to read a number. */
+	if (strchr("0123456789+-._", text.data[0]) != NULL &&
 	    memchr(text.data, '_', text.len) != NULL)
 		return false;
 	return yaml_is_string(text);

@@ -34,6 +34,19 @@ static const char *read_names(struct arena *a, const char *text)
 	return arena_strndup(a, (const char *)out.data, out.len);
 }
 
+TEST(manifest_read, drops_the_identity_of_an_exported_object)
+{
+	static const char text[] = "{apiVersion: v1, kind: Secret, metadata: {name: a, uid: u, "
+				   "resourceVersion: '7', managedFields: [{}]}}";
+	struct manifest_object *objects;
+	scoped_arena a = { 0 };
+	size_t count;
+
+	CHECK_OK(manifest_read(&a, BYTES_STR(text), &objects, &count));
+	CHECK_STR(arena_text(&a, objects[0].json),
+		  "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\"name\":\"a\"}}");
+}
+
 TEST(manifest_read, takes_the_forms_that_kubectl_takes)
 {
 	static const struct {
