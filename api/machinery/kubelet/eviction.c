@@ -2,8 +2,8 @@
 /* step: reads and checks thresholds in kubelet's syntax. */
 #include "api/machinery/kubelet/eviction.h"
 
+#include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
-#include "api/machinery/value.h"
 
 #define MEBIBYTE (UINT64_C(1) << 20)
 
