@@ -9,7 +9,7 @@ struct err *client_answer_read(struct arena *a, const struct client_answer *answ
 	struct type type;
 
 	if (answer->err != NULL)
-		return err_new(answer->err->code, "%s", answer->err->message);
+		return err_copy(answer->err);
 	return codec_storage_read(
 		a, BYTES(arena_dup(a, answer->body.data, answer->body.len), answer->body.len),
 		&type, ret);

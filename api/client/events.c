@@ -14,10 +14,13 @@
 #define LOG_COMPONENT "events"
 #include "api/client/events.h"
 
+#include "api/client/events_cause.h"
 #include "api/client/events_correlate.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/causes.h"
+#include "base/cause/cause.h"
 #include "base/flow_pool.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -281,8 +284,21 @@ static const char *make_name(struct events *e, const struct event_about *about, 
 	return arena_printf(&e->scratch, "%s.%llx", about->name, (unsigned long long)stamp);
 }
 
+static void annotate_cause(struct arena *a, struct value *event, struct value name)
+{
+	struct value *meta = value_need_object(a, event, "metadata");
+
+	value_set(a, value_need_object(a, meta, "annotations"), CAUSE_ANNOTATION, name);
+}
+
 void events_emit(struct events *e, const struct event_about *about, const char *type,
 		 const char *reason, const char *message)
+{
+	events_emit_because(e, about, type, reason, message, NULL);
+}
+
+void events_emit_because(struct events *e, const struct event_about *about, const char *type,
+			 const char *reason, const char *message, const struct cause *cause)
 {
 	int64_t wall_ms = clock_wall_ms(e->clock);
 	const char *name = make_name(e, about, wall_ms);
@@ -310,6 +326,13 @@ void events_emit(struct events *e, const struct event_about *about, const char *
 	value_set(a, &patch, "count", value_int(is.count));
 	value_set_str(a, &patch, "lastTimestamp", arena_time_text(a, wall_ms));
 	value_set_str(a, &patch, "message", is.message);
+	if (cause != NULL) {
+		annotate_cause(a, &v, value_text(BYTES_STR(cause->name)));
+		annotate_cause(a, &patch, value_text(BYTES_STR(cause->name)));
+	} else if (is.combined) {
+		/* The message is replaced, so the cause of the previous one must not stay. */
+		annotate_cause(a, &patch, value_null());
+	}
 	enqueue_event(e, namespace_of(about), is.name, &v, is.patch ? &patch : NULL);
 }
 

@@ -12,6 +12,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/status.h"
+#include "api/machinery/tripod/causes.h"
 
 static struct err corrupt = ERR_STATIC(ERR_CORRUPT, "malformed response of the API server");
 
@@ -97,8 +98,9 @@ struct err *rest_error(struct arena *a, int status, struct bytes body,
 	seconds = value_path(&v, "details.retryAfterSeconds");
 	if (seconds != NULL)
 		*ret_retry_after_s = value_integer(seconds);
-	return err_new(find_error_code(status, BYTES_STR(*ret_reason)), "%s",
-		       value_get_cstr(a, &v, "message"));
+	e = err_new(find_error_code(status, BYTES_STR(*ret_reason)), "%s",
+		    value_get_cstr(a, &v, "message"));
+	return err_because(cause_of_status(&v), e);
 }
 
 struct err *rest_frame(struct bytes in, size_t frame_max, struct bytes *ret_frame,

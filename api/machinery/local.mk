@@ -129,6 +129,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/kubelet/sysctls.h \
 	api/machinery/metadata.c \
 	api/machinery/metadata.h \
+	api/machinery/tripod/causes.c \
+	api/machinery/tripod/causes.h \
 	api/machinery/tripod/drain.c \
 	api/machinery/tripod/drain.h \
 	api/machinery/tripod/object_work.c \

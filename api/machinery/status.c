@@ -6,12 +6,13 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/causes.h"
 #include "base/array.h"
 #include "base/limits.h"
 
 #define BODY_SHOWN 2048 /* client-go's maxUnstructuredResponseTextBytes. */
 
-struct cause {
+struct status_cause {
 	char *reason, *message, *field;
 };
 struct details {
@@ -20,7 +21,7 @@ struct details {
 	char *group, *kind, *name, *uid;
 	int retry_after_s;
 	char *next; /* metadata.continue */
-	struct cause *causes;
+	struct status_cause *causes;
 	size_t cause_count;
 	bool shown; /* Write it even if it is empty. */
 };
@@ -86,7 +87,7 @@ struct err *status_add_cause(struct err *e, const char *reason, const char *mess
 
 	ARRAY_RESIZE(d->causes, d->cause_count + 1);
 	d->causes[d->cause_count++] =
-		(struct cause){ mem_strdup(reason), mem_strdup(message), mem_strdup(field) };
+		(struct status_cause){ mem_strdup(reason), mem_strdup(message), mem_strdup(field) };
 	return e;
 }
 
@@ -485,6 +486,7 @@ struct value status_value(struct arena *a, const struct err *e)
 	if (details.len > 0 || (d != NULL && d->shown))
 		value_set(a, &v, "details", details);
 	value_set(a, &v, "code", value_int(status_http(e)));
+	cause_add_to_status(a, &v, e->cause);
 	return v;
 }
 

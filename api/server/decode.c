@@ -325,7 +325,7 @@ struct err *api_decode_body(struct api_request *r, struct type t, struct value *
 			value_limit_read_yaml(r->a, &r->old, body, &repeated, &json);
 
 		if (e != NULL && e->code == ERR_TOO_LARGE)
-			return err_new(e->code, "%s", e->message);
+			return err_copy(e);
 		if (e != NULL)
 			return unrecognized_error(r, t, e->message);
 		if (repeated.count > 0 && r->options.field_validation == VALIDATION_STRICT)

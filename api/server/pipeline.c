@@ -612,7 +612,7 @@ static void on_barrier(struct request_barrier *b, const struct err *unsure, int6
 	const struct attributes *at = &r->at;
 
 	if (unsure != NULL)
-		s->unsure = err_new(unsure->code, "%s", unsure->message);
+		s->unsure = err_copy(unsure);
 	if (at->is_resource && custom_kinds_is_slow(r->server->kinds, api_store(r->server),
 						    at->group, at->version, at->resource))
 		request_task_submit(r, &s->job, compile_kind, on_compiled);

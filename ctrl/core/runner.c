@@ -19,6 +19,7 @@
 #include <stdlib.h>
 
 #include "api/client/cache_row.h"
+#include "api/client/events_cause.h"
 #include "base/backoff.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -98,17 +99,17 @@ struct plan *run_begin(struct run *r, uint64_t seed, const struct plan **ret_res
 /* ---- events ---- */
 
 /* Sends an event; a %s in its message is replaced by the text of the error. */
-static void send_event(struct run *r, const struct plan_op_event *e, const char *error)
+static void send_event(struct run *r, const struct plan_op_event *e, const struct plan_op *op)
 {
 	const char *at, *text = e->message;
 
-	if (e->about == NULL || (e->unless != NULL && strstr(error, e->unless) != NULL))
+	if (e->about == NULL || (e->unless != NULL && strstr(op->message, e->unless) != NULL))
 		return;
 	at = strstr(text, "%s");
 	if (at != NULL)
-		text = arena_printf(run_plan(r)->arena, "%.*s%s%s", (int)(at - text), text, error,
-				    at + 2);
-	events_emit(r->context->events, e->about, e->type, e->reason, text);
+		text = arena_printf(run_plan(r)->arena, "%.*s%s%s", (int)(at - text), text,
+				    op->message, at + 2);
+	events_emit_because(r->context->events, e->about, e->type, e->reason, text, op->cause);
 }
 
 /* ---- answers ---- */
@@ -158,6 +159,7 @@ static void keep_result(struct run *r, struct plan_op *op, const struct client_a
 
 	op->done = true;
 	op->code = answer->err == NULL ? ERR_OK : answer->err->code;
+	op->cause = answer->err == NULL ? NULL : answer->err->cause;
 	op->revision = answer->revision;
 	op->reason = arena_strdup(a, answer->reason == NULL ? "" : answer->reason);
 	if (op->code == ERR_OK && op->type == PLAN_CHECK)
@@ -167,9 +169,9 @@ static void keep_result(struct run *r, struct plan_op *op, const struct client_a
 			BYTES(arena_dup(a, answer->body.data, answer->body.len), answer->body.len);
 	op->message = arena_strdup(a, message);
 	if (op->code == ERR_OK)
-		send_event(r, &op->on_success, "");
+		send_event(r, &op->on_success, op);
 	else if (op->code != op->tolerate)
-		send_event(r, &op->on_failure, op->message);
+		send_event(r, &op->on_failure, op);
 	else
 		op->code = ERR_OK;
 	if (op->code == ERR_OK)

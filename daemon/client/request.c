@@ -3,6 +3,7 @@
 #include "daemon/client/request.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/causes.h"
 #include "daemon/client/rpc.h"
 #include "net/http/http_client.h"
 #include "base/os/system_clock.h"
@@ -174,7 +175,7 @@ static void on_rest_done(struct http_request *r, const struct err *e)
 	struct rest_request *q = container_of(r, struct rest_request, http);
 
 	if (e != NULL && q->error == NULL)
-		q->error = err_new(e->code, "%s", e->message);
+		q->error = err_copy(e);
 	loop_timer_stop(&q->tick);
 	q->job->ended_ms = system_wall_ms();
 	if (--*q->running == 0)
@@ -232,7 +233,9 @@ static struct err *take_reply(struct rest_request *q, struct arena *a, struct va
 		return e;
 	err_free(e);
 	if (e == NULL && value_get(ret, "message") != NULL)
-		return err_new(code_of_status(q->status), "%s", value_get_cstr(a, ret, "message"));
+		return err_because(cause_of_status(ret),
+				   err_new(code_of_status(q->status), "%s",
+					   value_get_cstr(a, ret, "message")));
 	*ret = value_text(body);
 	return err_new(code_of_status(q->status), "HTTP status %d", q->status);
 }

@@ -8,7 +8,7 @@
 static void note_error(struct rpc *r, const struct err *e)
 {
 	if (e != NULL && r->error == NULL)
-		r->error = err_new(e->code, "%s", e->message);
+		r->error = err_copy(e);
 }
 
 static void expect_response(struct rpc *r)

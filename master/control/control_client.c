@@ -78,7 +78,7 @@ static void on_answer(struct api_local_call *call, int status, struct bytes body
 	else if (run->owner->closing.has_begun)
 		failure = err_new(ERR_CLOSED, "the client is closing");
 	else if (e != NULL)
-		failure = err_new(e->code, "%s", e->message);
+		failure = err_copy(e);
 	else if (call->local.fenced)
 		failure = err_new(ERR_CONFLICT, "another leader was elected");
 	if (failure != NULL) {

@@ -14,6 +14,7 @@
  * resets the stream instead, since queued output cannot be withdrawn. The handler is notified of a
  * deadline at once.
  */
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "net/grpc/grpc_server.h"
 #include "net/http/http_exchange.h"
@@ -30,8 +31,8 @@ struct grpc_server *grpc_call_server(const struct grpc_call *call)
 	return container_of(call, const struct grpc_server_call, pub)->server;
 }
 
-/* The status as headers or trailers: grpc-status, and grpc-message if there is one. */
-static size_t put_status(struct grpc_server_call *c, int status, const char *message,
+/* The status as headers or trailers: grpc-status, and the error's message and cause, if any. */
+static size_t put_status(struct grpc_server_call *c, int status, const struct err *e,
 			 struct http_header *to)
 {
 	struct arena *arena = c->pub.arena;
@@ -39,9 +40,12 @@ static size_t put_status(struct grpc_server_call *c, int status, const char *mes
 	size_t n = 0;
 
 	to[n++] = (struct http_header){ BYTES_STR("grpc-status"), BYTES_STR(text) };
-	if (message[0] != '\0')
+	if (e != NULL && e->message[0] != '\0')
 		to[n++] = (struct http_header){ BYTES_STR("grpc-message"),
-						grpc_message_encode(arena, message) };
+						grpc_message_encode(arena, e->message) };
+	if (e != NULL && e->cause != NULL)
+		to[n++] = (struct http_header){ BYTES_STR(GRPC_CAUSE_TRAILER),
+						BYTES_STR(e->cause->name) };
 	return n;
 }
 
@@ -53,9 +57,10 @@ static void mark_finished(struct grpc_server_call *c, int status)
 		grpc_metrics_end(c->entry->metrics, status, http_exchange_us(c->pub.exchange));
 }
 
-static void send_status(struct grpc_server_call *c, int status, const char *message)
+static void send_status(struct grpc_server_call *c, const struct err *e)
 {
-	struct http_header h[4];
+	int status = e == NULL ? 0 : err_code_grpc(e->code);
+	struct http_header h[5];
 	size_t n = 0;
 
 	if (c->finished)
@@ -68,11 +73,11 @@ static void send_status(struct grpc_server_call *c, int status, const char *mess
 				 &(struct http_header){ BYTES_STR("grpc-status"), BYTES_STR("0") },
 				 1);
 		else
-			http_end(c->pub.exchange, h, put_status(c, status, message, h));
+			http_end(c->pub.exchange, h, put_status(c, status, e, h));
 		return;
 	}
 	h[n++] = (struct http_header){ BYTES_STR("content-type"), c->content_type };
-	n += put_status(c, status, message, h + n);
+	n += put_status(c, status, e, h + n);
 	if (status == err_code_grpc(ERR_UNIMPLEMENTED))
 		h[n++] = (struct http_header){ BYTES_STR("grpc-accept-encoding"),
 					       BYTES_STR("identity") };
@@ -81,7 +86,7 @@ static void send_status(struct grpc_server_call *c, int status, const char *mess
 
 static void finish_with_error(struct grpc_server_call *c, struct err *e)
 {
-	send_status(c, e == NULL ? 0 : err_code_grpc(e->code), e == NULL ? "" : e->message);
+	send_status(c, e);
 	err_free(e);
 }
 
@@ -195,7 +200,7 @@ static void handle_half_close(struct grpc_server_call *c)
 	if (m->on_half_close != NULL)
 		m->on_half_close(&c->pub);
 	else
-		send_status(c, 0, "");
+		send_status(c, NULL);
 }
 
 static void on_end(struct http_exchange *x)
@@ -357,5 +362,5 @@ void grpc_reply(struct grpc_call *call, const ProtobufCMessage *message)
 	if (!begin_response(c))
 		return;
 	pack_message(c, message, true);
-	send_status(c, 0, "");
+	send_status(c, NULL);
 }

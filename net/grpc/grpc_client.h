@@ -55,8 +55,9 @@ struct grpc_client_call {
 	struct grpc_deframer in;
 	struct loop_timer deadline;
 	int http_status;
-	int grpc_status;   /* -1: none came. */
-	char *message;     /* grpc-message, decoded. */
+	int grpc_status; /* -1: none came. */
+	char *message;   /* grpc-message, decoded. */
+	const struct cause *cause;
 	struct err *error; /* Ended locally or by the connection. */
 	bool is_grpc;      /* The response has a gRPC content-type. */
 	bool half_closed;

@@ -13,6 +13,7 @@
  * stream resets by the table in PROTOCOL-HTTP2. A message beyond MESSAGE_MAX ends the call with
  * RESOURCE_EXHAUSTED.
  */
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "net/grpc/grpc_client.h"
 
@@ -135,6 +136,8 @@ void grpc_client_call_header(struct grpc_client_call *call, struct bytes name, s
 	size_t digits = 0;
 	int v = 0;
 
+	if (bytes_eq_str(name, GRPC_CAUSE_TRAILER))
+		call->cause = cause_find(value);
 	if (name.len == 0 || (name.data[0] != ':' && name.data[0] != 'g' && name.data[0] != 'c'))
 		return;
 	while (digits < value.len && digits < 4 && value.data[digits] >= '0' &&
@@ -202,6 +205,7 @@ void grpc_client_call_closed(struct grpc_client_call *call, uint32_t error_code)
 	} else if (call->grpc_status != 0) {
 		call->error = err_new(code_of(call->grpc_status), "%s",
 				      call->message != NULL ? call->message : "");
+		call->error->cause = call->cause;
 	}
 	end_call(call);
 }

@@ -40,6 +40,9 @@ bool grpc_timeout_parse(struct bytes text, uint64_t *ret_ms);
 /* At most 8 digits and a unit. `out` has room for 12 bytes. */
 void grpc_timeout_format(uint64_t ms, char *out);
 
+/* Beside grpc-message: the name of the error's cause (base/cause/cause.h). */
+#define GRPC_CAUSE_TRAILER "tripod-cause"
+
 /* grpc-message: bytes outside printable ASCII, and '%', as %XX. */
 struct bytes grpc_message_encode(struct arena *arena, const char *text);
 /* The reverse, as percent_decode(). NUL-terminated; free() by the caller. */

@@ -206,7 +206,7 @@ static void on_done(struct http_request *http, const struct err *e)
 
 	finish_tunnel(t, 0,
 		      e != NULL
-			      ? err_new(e->code, "%s", e->message)
+			      ? err_copy(e)
 			      : err_new(ERR_UNAVAILABLE, "the node's agent responded with %d: %.*s",
 					t->status, BYTES_ARGS(t->why)));
 }

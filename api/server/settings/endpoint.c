@@ -56,7 +56,7 @@ static void on_written(struct store_write *w, const struct store_result *result)
 
 	value_set(r->a, &answer, "revision", value_int(result->revision));
 	if (result->err != NULL)
-		end_call(r, NULL, err_new(result->err->code, "%s", result->err->message));
+		end_call(r, NULL, err_copy(result->err));
 	else
 		end_call(r, &answer, result->succeeded ? NULL : conflict_error());
 }

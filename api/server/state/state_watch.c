@@ -357,7 +357,7 @@ static void on_cancel(struct store_watch *cursor, const struct err *e, int64_t c
 				err_new(ERR_COMPACTED, "too old resource version: %lld (%lld)",
 					(long long)w->start, (long long)compact_revision));
 	else
-		state_call_fail(w->c, err_new(e->code, "%s", e->message));
+		state_call_fail(w->c, err_copy(e));
 }
 
 static void on_bookmark(struct request_timer *t)

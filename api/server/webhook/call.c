@@ -161,7 +161,7 @@ static void on_done(struct http_request *http, const struct err *e)
 			return;
 	}
 	if (error == NULL && e != NULL)
-		error = err_new(e->code, "%s", e->message);
+		error = err_copy(e);
 	report_result(c, error);
 }
 
@@ -213,8 +213,7 @@ static void continue_call(struct call *c, const struct address *to, int connecte
 			endpoint_tunnel_drop(connected);
 		free_if_over(c);
 	} else {
-		error = e != NULL ? err_new(e->code, "%s", e->message)
-				  : send_request(c, to, connected, NULL);
+		error = e != NULL ? err_copy(e) : send_request(c, to, connected, NULL);
 		if (error != NULL)
 			report_result(c, error);
 	}

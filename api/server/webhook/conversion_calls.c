@@ -259,7 +259,7 @@ static void fail_all(struct conversion *c, struct err *why)
 
 		/* The message contains the kind of the first object. */
 		err_free(collect_objects(other, &skipped));
-		fail_conversion(other, err_new(why->code, "%s", why->message));
+		fail_conversion(other, err_copy(why));
 	}
 	fail_conversion(c, why);
 }
