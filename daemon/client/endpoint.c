@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "base/ip.h"
 
 #define CONNECT_S 5
@@ -21,8 +22,9 @@ struct err *endpoint_try(const struct api_endpoint *endpoint,
 	struct err *e = NULL;
 
 	if (rc != 0)
-		return err_new(ERR_UNAVAILABLE, "cannot resolve '%s': %s", endpoint->host,
-			       gai_strerror(rc));
+		return err_because(CAUSE(HostUnresolved),
+				   err_new(ERR_UNAVAILABLE, "cannot resolve '%s': %s",
+					   endpoint->host, gai_strerror(rc)));
 	for (const struct addrinfo *i = found; i != NULL; i = i->ai_next) {
 		scoped_err struct err *earlier = e;
 		char text[IP_TEXT_MAX];

@@ -28,6 +28,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/metrics.h"
 #include "net/conn/conn_error.h"
@@ -134,13 +135,31 @@ void conn_drop(struct conn *conn, struct err *e)
 	uv_close(&conn->uv.handle, close_cb);
 }
 
+static const struct cause *find_cause(int uv_code)
+{
+	switch (uv_code) {
+	case UV_ECONNREFUSED:
+		return CAUSE(ConnectionRefused);
+	case UV_ETIMEDOUT:
+	case UV_EHOSTUNREACH:
+		return CAUSE(ConnectionUnanswered);
+	case UV_ENETUNREACH:
+		return CAUSE(NoRoute);
+	case UV_EPERM:
+		return CAUSE(ConnectionForbidden);
+	default:
+		return NULL;
+	}
+}
+
 struct err *conn_stream_err(const struct conn *conn, int uv_code)
 {
 	bool silent =
 		uv_code == UV_ETIMEDOUT || uv_code == UV_EHOSTUNREACH || uv_code == UV_ENETUNREACH;
 	enum err_code code = silent ? ERR_TIMEOUT : ERR_CLOSED;
 
-	return err_new(code, "connection with %s: %s", conn->remote, uv_strerror(uv_code));
+	return err_because(find_cause(uv_code), err_new(code, "connection with %s: %s",
+							conn->remote, uv_strerror(uv_code)));
 }
 
 /* From open or handshake: sends what is queued, then closes the connection. Takes ownership of
@@ -450,9 +469,11 @@ static void connect_cb(uv_connect_t *request, int status)
 	if (conn_is_closed(conn))
 		return;
 	if (status < 0) {
-		conn_drop(conn,
-			  err_new(status == UV_ECONNREFUSED ? ERR_CLOSED : ERR_UNAVAILABLE,
-				  "cannot connect to %s: %s", conn->remote, uv_strerror(status)));
+		conn_drop(conn, err_because(find_cause(status),
+					    err_new(status == UV_ECONNREFUSED ? ERR_CLOSED
+									      : ERR_UNAVAILABLE,
+						    "cannot connect to %s: %s", conn->remote,
+						    uv_strerror(status))));
 		return;
 	}
 	if (conn->handshake_ms != 0)
@@ -475,8 +496,9 @@ static void begin_connect(struct conn *conn, const struct address_socket *to)
 	if (rc == 0)
 		return;
 	free(c);
-	conn_drop(conn, err_new(ERR_UNAVAILABLE, "cannot connect to %s: %s", conn->remote,
-				uv_strerror(rc)));
+	conn_drop(conn,
+		  err_because(find_cause(rc), err_new(ERR_UNAVAILABLE, "cannot connect to %s: %s",
+						      conn->remote, uv_strerror(rc))));
 }
 
 struct err *conn_connect(struct loop *loop, const struct address *to, struct tls *tls,

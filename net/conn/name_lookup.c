@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <stdio.h>
 
+#include "base/cause/cause.h"
 #include "net/conn/conn_impl.h"
 
 struct lookup {
@@ -40,9 +41,11 @@ static void on_answer(uv_getaddrinfo_t *request, int status, struct addrinfo *fo
 	struct err *e = NULL;
 
 	if (status != 0 || found == NULL)
-		e = err_new(ERR_UNAVAILABLE, "lookup %s: %s", l->host,
-			    status == UV_EAI_NONAME || found == NULL ? "no such host"
-								     : uv_strerror(status));
+		e = err_because(CAUSE(HostUnresolved),
+				err_new(ERR_UNAVAILABLE, "lookup %s: %s", l->host,
+					status == UV_EAI_NONAME || found == NULL
+						? "no such host"
+						: uv_strerror(status)));
 	else
 		to = choose_address(found, l->previous.text);
 	uv_freeaddrinfo(found);

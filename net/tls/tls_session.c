@@ -14,6 +14,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "base/cause/cause.h"
 #include "base/ip.h"
 #include "base/metrics.h"
 #include "base/os/system_clock.h"
@@ -172,6 +173,51 @@ static bool is_certificate_alert(int reason)
 	}
 }
 
+static const struct cause *cause_of_verification(long result)
+{
+	switch (result) {
+	case X509_V_ERR_HOSTNAME_MISMATCH:
+	case X509_V_ERR_IP_ADDRESS_MISMATCH:
+		return CAUSE(TLSNameMismatch);
+	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+		return CAUSE(TLSUnknownCA);
+	case X509_V_ERR_CERT_HAS_EXPIRED:
+		return CAUSE(TLSExpired);
+	case X509_V_ERR_CERT_NOT_YET_VALID:
+		return CAUSE(TLSNotYetValid);
+	default:
+		return CAUSE(TLSCertificateInvalid);
+	}
+}
+
+static const struct cause *find_cause(int reason, long verify)
+{
+	switch (reason) {
+	case SSL_R_CERTIFICATE_VERIFY_FAILED:
+		return cause_of_verification(verify);
+	case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+	case SSL_R_TLSV1_ALERT_DECRYPT_ERROR: /* Its CA has the same name, but another key. */
+		return CAUSE(TLSAlertUnknownCA);
+	case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+		return CAUSE(TLSAlertExpired);
+	case SSL_R_WRONG_VERSION_NUMBER:
+	case SSL_R_PACKET_LENGTH_TOO_LONG:
+	case SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL:
+		return CAUSE(TLSWrongProtocol);
+	default:
+		break;
+	}
+	/* After a wrong signature, the first error in the queue is that of its algorithm. */
+	if (verify == X509_V_ERR_CERT_SIGNATURE_FAILURE)
+		return CAUSE(TLSUnknownCA);
+	return is_certificate_alert(reason) ? CAUSE(TLSAlertBadCertificate) : NULL;
+}
+
 static struct err *session_error(struct tls_session *s, int ssl_error)
 {
 	unsigned long number = ERR_peek_error();
@@ -193,7 +239,7 @@ static struct err *session_error(struct tls_session *s, int ssl_error)
 			    : ssl_error == SSL_ERROR_SSL ? "unknown reason"
 							 : "cut off");
 	ERR_clear_error();
-	return e;
+	return tls_is_server(s->tls) ? e : err_because(find_cause(reason, verify), e);
 }
 
 /* ---- calls ---- */
