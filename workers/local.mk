@@ -62,6 +62,8 @@ cli_libcli_a_SOURCES += \
 
 # Every program that reads images runs these jobs as its children.
 agent_runtime_image_libimage_a_SOURCES += \
+	workers/image/curl_adapter.c \
+	workers/image/curl_adapter.h \
 	workers/image/image_challenge.c \
 	workers/image/image_challenge.h \
 	workers/image/image_docker.c \

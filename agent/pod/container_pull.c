@@ -11,6 +11,7 @@
 #include "agent/pod/confine/confine.h"
 #include "agent/pod/container_start.h"
 #include "api/machinery/timestamp.h"
+#include "base/cause/cause.h"
 
 #define RETRY_MS      (10 * 1000)
 #define PULL_RETRY_MS 2000
@@ -47,15 +48,17 @@ static void record_pull_failure(struct container_start *s, const struct pod_imag
 	struct pod_worker *w = worker_of(s);
 	const char *reason = r->reason != NULL ? r->reason : "ErrImagePull";
 	bool registry_failed = strcmp(reason, "ErrImagePull") == 0;
+	const struct cause *cause = e->code == ERR_NO_SPACE ? CAUSE(DiskFull) : e->cause;
 
+	s->c->pull_cause = cause;
 	if (registry_failed)
-		pod_worker_event(w, c, EVENT_WARNING, "Failed", "Failed to pull image \"%s\": %s",
-				 r->image, e->message);
+		pod_worker_warn(w, c, cause, "Failed", "Failed to pull image \"%s\": %s", r->image,
+				e->message);
 	else if (strcmp(reason, "ErrImageNeverPull") == 0)
 		pod_worker_event(w, c, EVENT_WARNING, "ErrImageNeverPull", "%s", e->message);
 	else
 		pod_worker_event(w, c, EVENT_WARNING, "InspectFailed", "%s", e->message);
-	pod_worker_event(w, c, EVENT_WARNING, "Failed", "Error: %s", reason);
+	pod_worker_warn(w, c, cause, "Failed", "Error: %s", reason);
 	record_set(&c->waiting_reason, reason);
 	record_set(&c->waiting_message, e->message);
 	if (registry_failed) {

@@ -24,15 +24,18 @@
 #include "agent/runtime/selinux/selinux_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "base/cause/cause.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/sm.h"
 #include "proto/kubernetes_version.h"
 
-#define RETRY_MS        (10 * 1000)
-#define SOON_RETRY_MS   1000 /* Retries a failure that ends by itself once a master is reachable. */
-#define EXIT_CANNOT_RUN 128
+#define RETRY_MS           (10 * 1000)
+#define SOON_RETRY_MS      1000 /* Retries a failure that ends by itself once a master is reachable. */
+#define SLOW_HOOK_MS       30000
+#define SLOW_HOOK_AGAIN_MS 300000
+#define EXIT_CANNOT_RUN    128
 
 enum {
 	START_PULL,
@@ -102,7 +105,7 @@ void container_start_fail(struct container_start *s, const char *reason, struct 
 		finish_start(s);
 		return;
 	}
-	pod_worker_event(w, c, EVENT_WARNING, "Failed", "Error: %s", e->message);
+	pod_worker_warn(w, c, e->cause, "Failed", "Error: %s", e->message);
 	record_set(&c->waiting_reason, reason);
 	record_set(&c->waiting_message, e->message);
 	c->retry_ms = pod_worker_now(w) + (e->code == ERR_UNAVAILABLE ? SOON_RETRY_MS : RETRY_MS);
@@ -118,7 +121,7 @@ static void record_start_error(struct container_start *s, struct err *e)
 	struct pod_worker *w = worker_of(s);
 
 	if (!pod_worker_closing(w)) {
-		pod_worker_event(w, c, EVENT_WARNING, "Failed", "Error: %s", e->message);
+		pod_worker_warn(w, c, e->cause, "Failed", "Error: %s", e->message);
 		container_end_clear(&c->end);
 		c->end.exists = true;
 		c->end.exit_code = EXIT_CANNOT_RUN;
@@ -173,6 +176,18 @@ static void set_running(struct container_start *s)
 	finish_start(s);
 }
 
+/* The pod's status does not tell a running hook from any other part of the start. */
+static void on_slow_hook(struct loop_timer *timer)
+{
+	struct container_start *s = container_of(timer, struct container_start, slow_hook);
+
+	if (pod_worker_closing(worker_of(s)))
+		return;
+	pod_worker_warn(worker_of(s), pod_worker_container(s->c), CAUSE(PostStartRunning),
+			"SlowPostStartHook", "PostStartHook is still running");
+	loop_timer_start(timer, SLOW_HOOK_AGAIN_MS);
+}
+
 static void on_hook(struct handler *h, enum handler_result result, const char *message)
 {
 	struct container_start *s = container_of(h, struct container_start, hook);
@@ -180,6 +195,7 @@ static void on_hook(struct handler *h, enum handler_result result, const char *m
 	struct pod_container *c = pod_worker_container(s->c);
 	struct pod_worker *w = worker_of(s);
 
+	loop_timer_stop(&s->slow_hook);
 	if (pod_worker_closing(w) || c->phase != CONTAINER_STARTING || s->canceled) {
 		/* The container exited meanwhile or is being stopped. */
 		if (c->phase == CONTAINER_STARTING)
@@ -191,10 +207,10 @@ static void on_hook(struct handler *h, enum handler_result result, const char *m
 		pod_worker_event(w, c, EVENT_WARNING, "LifecycleHTTPFallback", "%s", message);
 	} else if (result != HANDLER_OK) {
 		/* The hook's output may contain secrets and is not put into the event. */
-		pod_worker_event(w, c, EVENT_WARNING, "FailedPostStartHook",
-				 "PostStartHook failed");
+		pod_worker_warn(w, c, CAUSE(PostStartFailed), "FailedPostStartHook",
+				"PostStartHook failed");
 		c->phase = CONTAINER_RUNNING;
-		record_set(&c->kill_message, "FailedPostStartHook");
+		c->stop_reason = STOP_FOR_HOOK;
 		finish_start(s);
 		return;
 	}
@@ -246,6 +262,8 @@ static void on_started(struct runtime_op *op, struct err *e)
 		.user_agent = "kube-lifecycle/" KUBERNETES_RELEASE,
 		.done = on_hook,
 	};
+	loop_timer_init(&s->slow_hook, w->pods->config.loop, on_slow_hook);
+	loop_timer_start(&s->slow_hook, SLOW_HOOK_MS);
 	handler_run(&s->hook);
 }
 
@@ -301,7 +319,9 @@ static struct err *read_seccomp(struct container_start *s)
 	if (access(path, F_OK) != 0)
 		path = arena_printf(&s->a, "%s/%s", config->seccomp_dir, name);
 	s->seccomp_path = path;
-	TRY(err_wrap(file_read(path, POD_FILE_BYTES_MAX, &text), "failed to load seccomp profile"));
+	TRY(err_because(CAUSE(SecurityProfileMissing),
+			err_wrap(file_read(path, POD_FILE_BYTES_MAX, &text),
+				 "failed to load seccomp profile")));
 	s->seccomp = ARENA_NEW(&s->a, struct value);
 	TRY(json_parse(&s->a, BYTES(arena_dup(&s->a, text.data, text.len), text.len), s->seccomp));
 	json_numbers(s->seccomp);
@@ -378,7 +398,7 @@ static void begin_instance(struct container_start *s)
 	c->started = false;
 	c->ready = false;
 	c->must_restart = false;
-	record_set(&c->kill_message, NULL);
+	c->stop_reason = STOP_NOT_WANTED;
 	record_set(&c->spec_image, image_text);
 	record_set(&c->image, s->image.image_ref);
 	record_set(&c->image_id, s->image.image_id);

@@ -74,6 +74,7 @@ struct container_start {
 	struct runtime_container rc;
 	bool hooked;
 	struct handler hook;
+	struct loop_timer slow_hook;
 };
 
 static inline bool container_uses_cri(const struct container_start *s)

@@ -200,9 +200,9 @@ static int64_t get_grace_ms(const struct pod_worker *w, const struct pod_contain
 		return w->record.terminate_by_ms - pod_worker_clock(w);
 	if (w->record.restart_all) /* preStop hooks are skipped as well (KEP-5532). */
 		return 0;
-	if (c->kill_message != NULL && strstr(c->kill_message, "liveness") != NULL)
+	if (c->stop_reason == STOP_FOR_LIVENESS_PROBE)
 		own = value_path(c->spec, "livenessProbe.terminationGracePeriodSeconds");
-	if (c->kill_message != NULL && strstr(c->kill_message, "startup") != NULL)
+	if (c->stop_reason == STOP_FOR_STARTUP_PROBE)
 		own = value_path(c->spec, "startupProbe.terminationGracePeriodSeconds");
 	if (own != NULL)
 		grace = own;
@@ -211,25 +211,33 @@ static int64_t get_grace_ms(const struct pod_worker *w, const struct pod_contain
 	return (grace != NULL ? min(value_integer(grace), INT32_MAX) : GRACE_DEFAULT_S) * 1000;
 }
 
-/* Event messages of kubelet. message: "" = the pod ends; "FailedPostStartHook"; otherwise what
- * happened to the container. */
-static void emit_killing(struct pod_worker *w, const struct pod_container *c, const char *message)
+/* The messages are those of kubelet. */
+static void emit_killing(struct pod_worker *w, const struct pod_container *c,
+			 enum stop_reason reason)
 {
-	int what = (int)strcspn(message, ",");
+	static const char *const phrases[] = {
+		[STOP_FOR_STARTUP_PROBE] = "failed startup probe",
+		[STOP_FOR_LIVENESS_PROBE] = "failed liveness probe",
+		[STOP_FOR_NEW_IMAGE] = "definition changed",
+	};
 
-	if (message[0] == '\0')
+	ASSERT(reason != STOP_NOT_WANTED);
+	if (reason == STOP_WITH_POD)
 		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "Stopping container %s", c->name);
-	else if (strchr(message, ' ') == NULL)
-		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "%s", message);
-	else if (c->kind == CONTAINER_INIT && message[what] != '\0')
-		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "Init container %s %.*s", c->name,
-				 what, message);
+	else if (reason == STOP_FOR_HOOK)
+		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "FailedPostStartHook");
+	else if (reason == STOP_FOR_RESIZE)
+		pod_worker_event(w, c, EVENT_NORMAL, "Killing",
+				 "Container %s resize requires restart", c->name);
+	else if (c->kind == CONTAINER_INIT)
+		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "Init container %s %s", c->name,
+				 phrases[reason]);
 	else
-		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "Container %s %s", c->name,
-				 message);
+		pod_worker_event(w, c, EVENT_NORMAL, "Killing",
+				 "Container %s %s, will be restarted", c->name, phrases[reason]);
 }
 
-void container_stop(struct container_run *run, const char *message)
+void container_stop(struct container_run *run, enum stop_reason reason)
 {
 	struct pod_worker *w = run->worker;
 	struct pod_container *c = pod_worker_container(run);
@@ -251,12 +259,12 @@ void container_stop(struct container_run *run, const char *message)
 	s->by_ms = pod_worker_clock(w) + max(get_grace_ms(w, c), 0);
 	loop_timer_init(&s->timer, w->pods->config.loop, on_timer);
 	c->phase = CONTAINER_STOPPING;
-	c->must_restart = message[0] != '\0'
+	c->must_restart = reason != STOP_WITH_POD
 				  ? pod_restarts_after_stop(&w->tree->pod, c)
 				  : pod_restarts_in_new_sandbox(&w->tree->pod, &w->record, c);
 	probes_stop_restarting(run);
-	s->waits = c->sidecar && message[0] == '\0';
-	emit_killing(w, c, message);
+	s->waits = c->sidecar && reason == STOP_WITH_POD;
+	emit_killing(w, c, reason);
 	begin_stop(s);
 }
 

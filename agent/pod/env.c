@@ -9,6 +9,7 @@
 #include "agent/runtime/oci_spec.h"
 #include "agent/storage/volume/downward.h"
 #include "api/machinery/metadata.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -145,14 +146,18 @@ static struct err *resolve_key_ref(struct arena *a, const struct env_input *in,
 	const char *ns = metadata_namespace(a, in->pod);
 	struct bytes key = value_get_bytes(ref, "key");
 
+	if (object == NULL && optional)
+		return NULL;
 	if (object == NULL)
-		return optional ? NULL
-				: err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
-					  secret ? "secret" : "configmap", name);
+		return err_because(CAUSE(ConfigSourceMissing),
+				   err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
+					   secret ? "secret" : "configmap", name));
 	*ret = copy_key(a, object, key);
 	if (*ret == NULL && !optional)
-		return err_new(ERR_NOT_FOUND, "couldn't find key %.*s in %s %s/%s", BYTES_ARGS(key),
-			       secret ? "Secret" : "ConfigMap", ns, name);
+		return err_because(CAUSE(ConfigKeyMissing),
+				   err_new(ERR_NOT_FOUND, "couldn't find key %.*s in %s %s/%s",
+					   BYTES_ARGS(key), secret ? "Secret" : "ConfigMap", ns,
+					   name));
 	return NULL;
 }
 
@@ -224,9 +229,11 @@ static struct err *add_env_from(struct arena *a, const struct env_input *in,
 	if (object == NULL)
 		return value_true(value_get(ref, "optional"))
 			       ? NULL
-			       : err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
-					 strcmp(resource, "secrets") == 0 ? "secret" : "configmap",
-					 name);
+			       : err_because(CAUSE(ConfigSourceMissing),
+					     err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
+						     strcmp(resource, "secrets") == 0 ? "secret"
+										      : "configmap",
+						     name));
 	data = value_get(object, "data");
 	for (size_t i = 0; i < value_member_count(data); i++) {
 		struct bytes key = member_key(value_member_at(data, i));

@@ -16,6 +16,7 @@
 #include "agent/pod/env.h"
 #include "api/machinery/status.h"
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "base/crash/owner.h"
 #include "edge/probes/probe_text.h"
 #include "net/conn/conn.h"
@@ -118,6 +119,7 @@ static void time_out(struct handler_run *run)
 {
 	const struct value *exec = value_get(run->h->action, "exec");
 
+	run->h->cause = CAUSE(ProbeTimedOut);
 	if (exec != NULL)
 		set_result(run, HANDLER_FAILED, format_command_timeout(value_get(exec, "command")));
 	else if (value_get(run->h->action, "sleep") != NULL)
@@ -221,7 +223,8 @@ static struct err *resolve_host_port(struct handler_run *run, const struct value
 	return NULL;
 }
 
-static void try_next_address(struct handler_run *run, const char *failure);
+static void try_next_address(struct handler_run *run, const struct cause *cause,
+			     const char *failure);
 
 /* ---- tcpSocket ---- */
 
@@ -241,7 +244,8 @@ static void on_conn_close(struct conn *conn, const struct err *e)
 
 	run->conn = NULL;
 	if (!run->settled)
-		try_next_address(run, probe_text_broken(&run->a, &run->peer, false, e));
+		try_next_address(run, probe_broken_cause(false, e),
+				 probe_text_broken(&run->a, &run->peer, false, e));
 	finish_if_idle(run);
 }
 
@@ -268,10 +272,12 @@ static void on_prober_done(struct prober_request *r, const struct edge_result *r
 	struct handler_run *run = container_of(r, struct handler_run, request);
 	INHERITED_WORK(run->work_owner);
 
-	if (result->verdict == EDGE_UNREACHED)
-		try_next_address(run, arena_text(&run->a, result->reason));
-	else
+	if (result->verdict == EDGE_UNREACHED) {
+		try_next_address(run, result->cause, arena_text(&run->a, result->reason));
+	} else {
+		run->h->cause = result->cause;
 		set_result(run, results[result->verdict], mem_text(result->reason));
+	}
 	finish_if_idle(run);
 }
 
@@ -370,12 +376,15 @@ static struct err *look_up_host(struct handler_run *run)
 }
 
 /* If all addresses fail, the result is the failure of the first one. */
-static void try_next_address(struct handler_run *run, const char *failure)
+static void try_next_address(struct handler_run *run, const struct cause *cause,
+			     const char *failure)
 {
 	scoped_err struct err *e = NULL;
 
-	if (run->first_failure == NULL)
+	if (run->first_failure == NULL) {
 		run->first_failure = failure;
+		run->h->cause = cause;
+	}
 	if (run->addresses_tried == 0 || run->addresses_tried == ADDRESSES_MAX) {
 		set_result(run, HANDLER_FAILED, mem_strdup(run->first_failure));
 		return;
@@ -431,6 +440,7 @@ void handler_run(struct handler *h)
 	run->h = h;
 	run->work_owner = work_owner_current();
 	h->run = run;
+	h->cause = NULL;
 	loop_timer_init(&run->timer, h->loop, on_timer);
 	if (h->timeout_ms != 0)
 		loop_timer_start(&run->timer, h->timeout_ms);

@@ -31,7 +31,8 @@ struct handler {
 	/* Called exactly once, also after handler_cancel (with ERROR), never inside handler_run.
 	 * message: the reason as in kubelet's events; borrowed for the call. */
 	void (*done)(struct handler *h, enum handler_result result, const char *message);
-	/* Owned by the handler. */
+	const struct cause *cause; /* In done: why a probe has failed; NULL = not known. */
+				   /* Owned by the handler. */
 	struct handler_run *run;
 };
 

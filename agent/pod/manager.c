@@ -687,8 +687,8 @@ void agent_pods_leave_range(struct pods *p, bool v6, const struct cidr *former)
 		pod_worker_tick_soon(w);
 }
 
-struct err *agent_pods_evict(struct pods *p, const char *uid, const char *message, bool disruption,
-			     int64_t grace_s)
+struct err *agent_pods_evict(struct pods *p, const char *uid, const struct cause *cause,
+			     const char *message, bool disruption, int64_t grace_s)
 {
 	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
 	bool ends = w != NULL && !pod_worker_is(w, WORKER_DETACHED) &&
@@ -696,7 +696,7 @@ struct err *agent_pods_evict(struct pods *p, const char *uid, const char *messag
 
 	TRY(pods_end(p, uid, "Evicted", message, disruption, grace_s));
 	if (ends)
-		pod_worker_event(w, NULL, EVENT_WARNING, "Evicted", "%s", message);
+		pod_worker_warn(w, NULL, cause, "Evicted", "%s", message);
 	return NULL;
 }
 

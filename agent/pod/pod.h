@@ -281,8 +281,8 @@ const char *agent_pods_set_aside(struct pods *p, struct arena *a);
 /* Evicts a pod: its phase becomes Failed with the reason Evicted and this message. `disruption`:
  * sets the condition DisruptionTarget, for an eviction that the pod did not cause itself. grace_s:
  * upper limit of the pod's own grace period. */
-struct err *agent_pods_evict(struct pods *p, const char *uid, const char *message, bool disruption,
-			     int64_t grace_s) MUST_CHECK;
+struct err *agent_pods_evict(struct pods *p, const char *uid, const struct cause *cause,
+			     const char *message, bool disruption, int64_t grace_s) MUST_CHECK;
 /* The same because the machine is about to stop: the reason is Terminated. */
 struct err *agent_pods_end_for_shutdown(struct pods *p, const char *uid,
 					int64_t grace_s) MUST_CHECK;

@@ -110,7 +110,8 @@ struct container_run {
 	struct container_stop *stop;
 	struct runtime_watch watch;
 	struct container_probe probes[PROBE_KINDS];
-	uint32_t oom_kills; /* Instances that ended so, since the agent started. */
+	const struct cause *pull_cause; /* Of the last failed pull; NULL = not known. */
+	uint32_t oom_kills;             /* Instances that ended so, since the agent started. */
 };
 
 /*
@@ -213,6 +214,9 @@ struct container_run *pod_worker_run(const struct pod_worker *w, const struct po
 /* An event about the pod (container NULL) or one of its containers. */
 void pod_worker_event(struct pod_worker *w, const struct pod_container *c, const char *type,
 		      const char *reason, const char *fmt, ...) PRINTF_LIKE(5, 6);
+/* A warning that carries its cause, which may be NULL, to the judges of health. */
+void pod_worker_warn(struct pod_worker *w, const struct pod_container *c, const struct cause *cause,
+		     const char *reason, const char *fmt, ...) PRINTF_LIKE(5, 6);
 void pod_worker_hold(struct pod_worker *w);
 /* May free the worker. */
 void pod_worker_release(struct pod_worker *w);
@@ -264,7 +268,7 @@ void pod_worker_sandbox(const struct pod_worker *w, struct runtime_sandbox *s, s
 void container_start(struct container_run *c);
 /* Cancels a start whose container does not run yet; it ends soon. */
 void container_start_cancel(struct container_run *c);
-void container_stop(struct container_run *c, const char *message);
+void container_stop(struct container_run *c, enum stop_reason reason);
 /* The sidecar need not wait for other containers any more. */
 void container_stop_now(struct container_run *c);
 /* Shortens the grace period of a stop in progress. */

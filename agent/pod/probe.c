@@ -62,11 +62,11 @@ static void handle_outcome(struct container_probe *p)
 			c->ready = get_spec(c, PROBE_READINESS) == NULL;
 			probes_wake(p->c);
 		} else
-			record_set(&c->kill_message, "failed startup probe, will be restarted");
+			c->stop_reason = STOP_FOR_STARTUP_PROBE;
 		break;
 	case PROBE_LIVENESS:
 		if (!p->state.verdict)
-			record_set(&c->kill_message, "failed liveness probe, will be restarted");
+			c->stop_reason = STOP_FOR_LIVENESS_PROBE;
 		break;
 	default:
 		c->ready = p->state.verdict;
@@ -125,8 +125,8 @@ static void on_result(struct handler *h, enum handler_result result, const char 
 	}
 	count_result(p, result);
 	if (result == HANDLER_FAILED)
-		pod_worker_event(w, c, EVENT_WARNING, "Unhealthy", "%s probe failed: %s",
-				 kinds[kind].name, message);
+		pod_worker_warn(w, c, h->cause, "Unhealthy", "%s probe failed: %s",
+				kinds[kind].name, message);
 	else if (result == HANDLER_WARNING)
 		pod_worker_event(w, c, EVENT_WARNING, "ProbeWarning", "%s probe warning: %s",
 				 kinds[kind].name, message);

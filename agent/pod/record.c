@@ -33,7 +33,6 @@ static void container_deinit(struct pod_container *c)
 	free(c->user);
 	free(c->waiting_reason);
 	free(c->waiting_message);
-	free(c->kill_message);
 	container_end_clear(&c->end);
 	container_end_clear(&c->last);
 }

@@ -38,6 +38,16 @@ struct container_end {
 	char id[CONTAINER_ID_LEN + 1];
 };
 
+enum stop_reason {
+	STOP_NOT_WANTED,
+	STOP_WITH_POD, /* All containers of the pod stop. */
+	STOP_FOR_HOOK, /* Its postStart hook has failed. */
+	STOP_FOR_STARTUP_PROBE,
+	STOP_FOR_LIVENESS_PROBE,
+	STOP_FOR_RESIZE,
+	STOP_FOR_NEW_IMAGE,
+};
+
 struct pod_container {
 	char *name;
 	enum container_kind kind;
@@ -64,10 +74,8 @@ struct pod_container {
 	/* Back-off of crash loops and image pulls, like client-go's flowcontrol.Backoff. */
 	int64_t crash_delay_ms, crash_updated_ms;
 	int64_t pull_delay_ms, pull_failed_ms;
-	/* The container is to be restarted because of a probe: message of the event Killing. NULL =
-	 * no. */
-	char *kill_message;
-	bool must_restart; /* This instance was stopped in order to be replaced. */
+	enum stop_reason stop_reason; /* Set by a probe, a hook or a resize. Not saved. */
+	bool must_restart;            /* This instance was stopped in order to be replaced. */
 	/* When the last exit was seen, if it followed such a stop; otherwise 0. Not saved. */
 	int64_t replaced_ms;
 };

@@ -349,7 +349,7 @@ static void choose_items(struct pod_resize *z)
 		if (c->phase != CONTAINER_RUNNING || !container_differs(&z->a, w, c, WITH_QOS))
 			continue;
 		if (needs_restart(&z->a, w, c)) {
-			record_set(&c->kill_message, "resize requires restart");
+			c->stop_reason = STOP_FOR_RESIZE;
 			continue;
 		}
 		limits = pod_container_limits(w->pods, &w->tree->pod, c->spec);

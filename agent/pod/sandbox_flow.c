@@ -127,12 +127,12 @@ static void report_failure(struct sandbox_flow *f, const struct err *e)
 
 	switch (f->type) {
 	case POD_SET_UP_VOLUMES:
-		pod_worker_event(w, NULL, EVENT_WARNING, "FailedMount", "%s", e->message);
+		pod_worker_warn(w, NULL, e->cause, "FailedMount", "%s", e->message);
 		break;
 	case POD_CREATE_SANDBOX:
 		confine_count_error(w);
-		pod_worker_event(w, NULL, EVENT_WARNING, "FailedCreatePodSandBox",
-				 "Failed to create pod sandbox: %s", e->message);
+		pod_worker_warn(w, NULL, e->cause, "FailedCreatePodSandBox",
+				"Failed to create pod sandbox: %s", e->message);
 		break;
 	case POD_REMOVE_SANDBOX:
 		pod_worker_event(w, NULL, EVENT_WARNING, "FailedKillPod", "error killing pod: %s",

@@ -193,7 +193,8 @@ bool pod_restarts_after_stop(const struct value *pod, const struct pod_container
 
 	if (policy == NULL)
 		policy = value_path(pod, "spec.restartPolicy");
-	return image_changed(c) || (c->kill_message != NULL && !value_is(policy, "Never"));
+	return image_changed(c) ||
+	       (c->stop_reason != STOP_NOT_WANTED && !value_is(policy, "Never"));
 }
 
 bool pod_restarts_in_new_sandbox(const struct value *pod, const struct pod_record *r,
@@ -236,11 +237,11 @@ bool pod_is_finished(const struct value *pod, const struct pod_record *r)
 /* ---- Actions ---- */
 
 static void add_action(struct pod_actions *out, enum pod_action_type type, struct pod_container *c,
-		       const char *message)
+		       enum stop_reason reason)
 {
 	if (out->count < POD_ACTIONS_MAX)
 		out->items[out->count++] =
-			(struct pod_action){ .type = type, .container = c, .message = message };
+			(struct pod_action){ .type = type, .container = c, .reason = reason };
 }
 
 static void wake_at(struct pod_actions *out, int64_t ms)
@@ -274,11 +275,11 @@ static bool start_when_due(struct pod_container *c, int64_t now_ms, struct pod_a
 		why = POD_WAIT_PULL;
 	}
 	if (wait > 0) {
-		add_action(out, why, c, NULL);
+		add_action(out, why, c, STOP_NOT_WANTED);
 		wake_at(out, now_ms + wait);
 		return false;
 	}
-	add_action(out, POD_START, c, NULL);
+	add_action(out, POD_START, c, STOP_NOT_WANTED);
 	return true;
 }
 
@@ -286,10 +287,10 @@ static void keep_running(struct pod_container *c, struct pod_actions *out)
 {
 	if (c->phase != CONTAINER_RUNNING)
 		return;
-	if (c->kill_message != NULL)
-		add_action(out, POD_STOP, c, c->kill_message);
+	if (c->stop_reason != STOP_NOT_WANTED)
+		add_action(out, POD_STOP, c, c->stop_reason);
 	else if (image_changed(c))
-		add_action(out, POD_STOP, c, "definition changed, will be restarted");
+		add_action(out, POD_STOP, c, STOP_FOR_NEW_IMAGE);
 }
 
 /* Returns true when all init containers are complete and all sidecars have started. */
@@ -371,14 +372,14 @@ static bool stop_all(const struct pod_record *r, struct pod_actions *out)
 		if (!is_active(c))
 			continue;
 		if (c->phase != CONTAINER_STOPPING)
-			add_action(out, POD_STOP, c, "");
+			add_action(out, POD_STOP, c, STOP_WITH_POD);
 		if (c->sidecar)
 			last = c;
 		else
 			apps = true;
 	}
 	if (!apps && last != NULL)
-		add_action(out, POD_STOP_NOW, last, NULL);
+		add_action(out, POD_STOP_NOW, last, STOP_NOT_WANTED);
 	return !apps && last == NULL;
 }
 
@@ -391,11 +392,11 @@ static void step_end(const struct pod_record *r, int64_t now_ms, struct pod_acti
 		return;
 	}
 	if (r->sandbox != SANDBOX_NONE)
-		add_action(out, POD_REMOVE_SANDBOX, NULL, NULL);
+		add_action(out, POD_REMOVE_SANDBOX, NULL, STOP_NOT_WANTED);
 	else if (r->volumes_ready || (r->volumes_begun && !pod_is_deleted(r)))
-		add_action(out, POD_TEAR_DOWN_VOLUMES, NULL, NULL);
+		add_action(out, POD_TEAR_DOWN_VOLUMES, NULL, STOP_NOT_WANTED);
 	else if (r->stage == POD_STAGE_TERMINATING)
-		add_action(out, POD_REMOVE, NULL, NULL);
+		add_action(out, POD_REMOVE, NULL, STOP_NOT_WANTED);
 }
 
 /* Returns true if activeDeadlineSeconds is exceeded. */
@@ -409,7 +410,7 @@ static bool step_deadline(const struct value *pod, const struct pod_record *r, i
 		return false;
 	at = r->start_ms + value_integer(seconds) * 1000;
 	if (now_ms >= at) {
-		add_action(out, POD_FAIL, NULL, NULL);
+		add_action(out, POD_FAIL, NULL, STOP_NOT_WANTED);
 		return true;
 	}
 	wake_at(out, at);
@@ -432,7 +433,7 @@ static void step_restart_all(const struct pod_record *r, int64_t now_ms, struct 
 			continue;
 		ended = false;
 		if (c->phase != CONTAINER_STOPPING)
-			add_action(out, POD_STOP, c, "");
+			add_action(out, POD_STOP, c, STOP_WITH_POD);
 	}
 	if (!ended)
 		return;
@@ -441,7 +442,7 @@ static void step_restart_all(const struct pod_record *r, int64_t now_ms, struct 
 	if (wait > 0)
 		wake_at(out, now_ms + wait);
 	else
-		add_action(out, POD_RESTART_ALL, NULL, NULL);
+		add_action(out, POD_RESTART_ALL, NULL, STOP_NOT_WANTED);
 }
 
 bool pod_files_are_dispensable(const struct value *pod, const struct pod_record *r)
@@ -513,13 +514,13 @@ void pod_step(const struct value *pod, const struct pod_record *r, int64_t now_m
 		return;
 	}
 	if (!r->volumes_ready) {
-		add_action(ret, POD_SET_UP_VOLUMES, NULL, NULL);
+		add_action(ret, POD_SET_UP_VOLUMES, NULL, STOP_NOT_WANTED);
 		return;
 	}
 	if (volume_pod_is_holder(pod))
 		return;
 	if (r->sandbox != SANDBOX_READY) {
-		add_action(ret, POD_CREATE_SANDBOX, NULL, NULL);
+		add_action(ret, POD_CREATE_SANDBOX, NULL, STOP_NOT_WANTED);
 		return;
 	}
 	if (r->restart_all) {

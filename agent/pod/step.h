@@ -12,8 +12,7 @@ enum pod_action_type {
 	POD_SET_UP_VOLUMES,
 	POD_CREATE_SANDBOX,
 	POD_START,    /* Pull the image, create and start a container, run its postStart hook. */
-	POD_STOP,     /* Stop a container. message: reason for the event Killing; "" = the pod is
-		   * terminating. */
+	POD_STOP,     /* Stop a container. */
 	POD_STOP_NOW, /* Signal a stopping sidecar: the containers that depend on it have exited. */
 	POD_WAIT_CRASH,     /* A container is in its crash back-off. */
 	POD_WAIT_PULL,      /* A container is in the back-off of its image pull. */
@@ -27,7 +26,7 @@ enum pod_action_type {
 struct pod_action {
 	enum pod_action_type type;
 	struct pod_container *container;
-	const char *message; /* A literal, or the container's kill_message. */
+	enum stop_reason reason; /* For POD_STOP. */
 };
 
 /* More than a pod has containers, so that those that wait take no place from others. */

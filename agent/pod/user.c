@@ -12,6 +12,7 @@
 #include "agent/pod/user.h"
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/metadata.h"
+#include "base/cause/cause.h"
 
 #define FILE_BYTES_MAX (16 * 1024 * 1024)
 
@@ -220,25 +221,30 @@ struct err *container_user_check(const struct value *pod, const struct value *co
 	if (!value_true(oci_security(pod, container, "runAsNonRoot")))
 		return NULL;
 	if (run_as_user != NULL && value_integer(run_as_user) == 0)
-		return err_new(ERR_INVALID,
-			       "container's runAsUser breaks non-root policy (pod: "
-			       "\"%.*s_%.*s(%.*s)\", container: %.*s)",
-			       BYTES_ARGS(pod_name), BYTES_ARGS(ns), BYTES_ARGS(uid),
-			       BYTES_ARGS(name));
+		return err_because(CAUSE(RootForbidden),
+				   err_new(ERR_INVALID,
+					   "container's runAsUser breaks non-root policy (pod: "
+					   "\"%.*s_%.*s(%.*s)\", container: %.*s)",
+					   BYTES_ARGS(pod_name), BYTES_ARGS(ns), BYTES_ARGS(uid),
+					   BYTES_ARGS(name)));
 	if (run_as_user != NULL)
 		return NULL;
 	if (user->name[0] != '\0' && user->uid != 0)
-		return err_new(ERR_INVALID,
-			       "container has runAsNonRoot and image has non-numeric user (%s), "
-			       "cannot verify user is non-root (pod: \"%.*s_%.*s(%.*s)\", "
-			       "container: %.*s)",
-			       user->name, BYTES_ARGS(pod_name), BYTES_ARGS(ns), BYTES_ARGS(uid),
-			       BYTES_ARGS(name));
+		return err_because(
+			CAUSE(RootForbidden),
+			err_new(ERR_INVALID,
+				"container has runAsNonRoot and image has non-numeric user (%s), "
+				"cannot verify user is non-root (pod: \"%.*s_%.*s(%.*s)\", "
+				"container: %.*s)",
+				user->name, BYTES_ARGS(pod_name), BYTES_ARGS(ns), BYTES_ARGS(uid),
+				BYTES_ARGS(name)));
 	if (user->uid == 0)
-		return err_new(ERR_INVALID,
-			       "container has runAsNonRoot and image will run as root (pod: "
-			       "\"%.*s_%.*s(%.*s)\", container: %.*s)",
-			       BYTES_ARGS(pod_name), BYTES_ARGS(ns), BYTES_ARGS(uid),
-			       BYTES_ARGS(name));
+		return err_because(
+			CAUSE(RootForbidden),
+			err_new(ERR_INVALID,
+				"container has runAsNonRoot and image will run as root (pod: "
+				"\"%.*s_%.*s(%.*s)\", container: %.*s)",
+				BYTES_ARGS(pod_name), BYTES_ARGS(ns), BYTES_ARGS(uid),
+				BYTES_ARGS(name)));
 	return NULL;
 }

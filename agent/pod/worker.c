@@ -16,6 +16,7 @@
 #include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/storage/volume/volume_plan.h"
+#include "api/client/events_cause.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
@@ -110,8 +111,9 @@ struct container_run *pod_worker_run(const struct pod_worker *w, const struct po
 	return w->runs[place];
 }
 
-void pod_worker_event(struct pod_worker *w, const struct pod_container *c, const char *type,
-		      const char *reason, const char *fmt, ...)
+PRINTF_LIKE(6, 0)
+static void emit_event(struct pod_worker *w, const struct pod_container *c, const char *type,
+		       const struct cause *cause, const char *reason, const char *fmt, va_list args)
 {
 	static const char *const lists[] = { "initContainers", "containers",
 					     "ephemeralContainers" };
@@ -124,16 +126,33 @@ void pod_worker_event(struct pod_worker *w, const struct pod_container *c, const
 		.uid = w->uid,
 		.field_path = field,
 	};
-	va_list args;
 
 	if (w->is_placeholder || w->is_test)
 		return;
-	va_start(args, fmt);
 	vsnprintf(message, sizeof(message), fmt, args);
-	va_end(args);
 	if (c != NULL)
 		snprintf(field, sizeof(field), "spec.%s{%s}", lists[c->kind], c->name);
-	events_emit(w->pods->events, &about, type, reason, message);
+	events_emit_because(w->pods->events, &about, type, reason, message, cause);
+}
+
+void pod_worker_event(struct pod_worker *w, const struct pod_container *c, const char *type,
+		      const char *reason, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	emit_event(w, c, type, NULL, reason, fmt, args);
+	va_end(args);
+}
+
+void pod_worker_warn(struct pod_worker *w, const struct pod_container *c, const struct cause *cause,
+		     const char *reason, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	emit_event(w, c, EVENT_WARNING, cause, reason, fmt, args);
+	va_end(args);
 }
 
 /* ---- Lifetime ---- */
@@ -519,7 +538,8 @@ static void wait_pull(struct pod_worker *w, struct pod_container *c)
 				 c->waiting_reason != NULL ? c->waiting_reason : "ErrImagePull",
 				 c->waiting_message != NULL ? c->waiting_message : ""));
 	pod_worker_event(w, c, EVENT_NORMAL, "BackOff", "Back-off pulling image \"%s\"", image);
-	pod_worker_event(w, c, EVENT_WARNING, "Failed", "Error: ImagePullBackOff");
+	pod_worker_warn(w, c, pod_worker_run(w, c)->pull_cause, "Failed",
+			"Error: ImagePullBackOff");
 }
 
 static void reset_containers(struct pod_worker *w)
@@ -560,7 +580,7 @@ static void execute_action(struct pod_worker *w, const struct pod_action *action
 		container_start(run);
 		break;
 	case POD_STOP:
-		container_stop(run, action->message);
+		container_stop(run, action->reason);
 		break;
 	case POD_STOP_NOW:
 		container_stop_now(run);

@@ -28,6 +28,8 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/read_only_program.c \
 	agent/runtime/read_only_program.h \
 	agent/runtime/runtime.h \
+	agent/runtime/runtime_adapter.c \
+	agent/runtime/runtime_adapter.h \
 	agent/runtime/runtime_create.c \
 	agent/runtime/runtime_exec.c \
 	agent/runtime/runtime_features.h \

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/runtime/runtime_impl.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 
@@ -121,12 +122,15 @@ struct err *runtime_handler_prepare(struct runtime_oci *r, const struct runtime_
 
 	runtime_handlers_find(r);
 	if (name == NULL)
-		return err_new(ERR_NOT_FOUND, "no runtime for \"%s\" is configured", s->handler);
+		return err_because(
+			CAUSE(RuntimeHandlerMissing),
+			err_new(ERR_NOT_FOUND, "no runtime for \"%s\" is configured", s->handler));
 	if (program == NULL)
-		return err_new(
-			ERR_NOT_FOUND,
-			"no runtime for \"%s\" is configured: the program %s is not installed",
-			s->handler, name);
+		return err_because(CAUSE(RuntimeHandlerMissing),
+				   err_new(ERR_NOT_FOUND,
+					   "no runtime for \"%s\" is configured: the program %s is "
+					   "not installed",
+					   s->handler, name));
 	if (runtime_handler_is_gvisor(r, s->handler) &&
 	    (s->own_users || s->share_pid || s->host_ipc ||
 	     value_true(value_path(s->pod, "spec.hostPID"))))

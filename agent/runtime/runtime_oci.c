@@ -20,6 +20,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "agent/runtime/runtime_adapter.h"
 #include "agent/runtime/runtime_impl.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
@@ -57,6 +58,7 @@ struct err *runtime_output_error(const char *what, struct bytes output)
 {
 	struct bytes message;
 	scoped_buf plain = { 0 };
+	scoped_free char *text = NULL;
 
 	if (output.len == 0)
 		return err_new(ERR_INTERNAL, "%s", what);
@@ -67,7 +69,8 @@ struct err *runtime_output_error(const char *what, struct bytes output)
 			i++;
 		buf_add_byte(&plain, message.data[i]);
 	}
-	return err_new(ERR_INTERNAL, "%s: %.*s", what, BYTES_ARGS(plain));
+	text = mem_text(buf_bytes(&plain));
+	return err_because(runtime_start_cause(text), err_new(ERR_INTERNAL, "%s: %s", what, text));
 }
 
 /* ---- Commands of the runtime ---- */

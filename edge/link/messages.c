@@ -5,6 +5,8 @@
  */
 #include "edge/link/messages.h"
 
+#include "base/cause/cause.h"
+
 _Static_assert(EDGE_TYPE_COUNT <= 64, "a set of types has 64 bits");
 
 static void describe_ip(struct fields *f, struct ip *ip)
@@ -213,13 +215,21 @@ static void describe_probe_id(struct fields *f, struct edge_message *m)
 
 static void describe_result(struct fields *f, struct edge_message *m)
 {
-	size_t verdict = m->result.verdict;
+	/* The agent takes no other cause from a process that parses the answers of pods. */
+	static const struct cause *const causes[] = { NULL, CAUSE(ProbeRefused),
+						      CAUSE(ProbeTimedOut), CAUSE(ProbePathMissing),
+						      CAUSE(ProbeDenied) };
+	size_t verdict = m->result.verdict, cause = ARRAY_SIZE(causes) - 1;
 
+	while (cause > 0 && causes[cause] != m->result.cause)
+		cause--;
 	FIELDS_NUMBER(f, &m->result.id);
 	fields_count(f, &verdict, EDGE_UNREACHED);
 	m->result.verdict = (enum edge_verdict)verdict;
 	fields_bytes(f, &m->result.reason);
 	f->failed |= m->result.reason.len > EDGE_REASON_BYTES;
+	fields_count(f, &cause, ARRAY_SIZE(causes) - 1);
+	m->result.cause = f->failed ? NULL : causes[cause];
 }
 
 static void describe_addresses(struct fields *f, struct edge_message *m)

@@ -187,7 +187,8 @@ enum edge_verdict {
 struct edge_result {
 	uint64_t id;
 	enum edge_verdict verdict;
-	struct bytes reason; /* Any bytes, at most EDGE_REASON_BYTES. */
+	struct bytes reason;       /* Any bytes, at most EDGE_REASON_BYTES. */
+	const struct cause *cause; /* One of those of probes, or NULL. */
 };
 
 struct edge_message {

@@ -10,6 +10,7 @@
 #include "edge/probes/probe_call.h"
 
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "edge/probes/probe_text.h"
 #include "net/grpc/grpc.h"
 #include "net/http/http_client.h"
@@ -29,6 +30,7 @@ struct probe_call {
 	struct loop_timer timer; /* The time limit, or a result that is reported later. */
 	bool settled;
 	enum edge_verdict verdict;
+	const struct cause *cause;
 	const char *reason;
 
 	struct http_request request;
@@ -52,7 +54,7 @@ static void finish_if_idle(struct probe_call *c)
 	if (!c->settled || c->http != HTTP_NONE || c->grpc != NULL)
 		return;
 	loop_timer_stop(&c->timer);
-	c->done(c->data, c->verdict, c->reason);
+	c->done(c->data, c->verdict, c->cause, c->reason);
 	buf_deinit(&c->body);
 	tls_unref(c->tls);
 	arena_deinit(&c->a);
@@ -70,6 +72,21 @@ static void set_result(struct probe_call *c, enum edge_verdict verdict, const ch
 		http_request_cancel(&c->request);
 	if (c->grpc != NULL)
 		grpc_client_close(c->grpc);
+}
+
+static void set_failure(struct probe_call *c, enum edge_verdict verdict, const struct cause *cause,
+			const char *reason)
+{
+	if (!c->settled)
+		c->cause = cause;
+	set_result(c, verdict, reason);
+}
+
+static const struct cause *find_status_cause(int status)
+{
+	if (status == 401 || status == 403)
+		return CAUSE(ProbeDenied);
+	return status == 404 ? CAUSE(ProbePathMissing) : NULL;
 }
 
 /* ---- HTTP ---- */
@@ -102,8 +119,8 @@ static void judge_status(struct probe_call *c, int status)
 	else if (is_hook(c) || (status >= 200 && status < 300))
 		set_result(c, EDGE_SUCCESS, "");
 	else
-		set_result(c, EDGE_FAILURE,
-			   arena_printf(&c->a, "HTTP probe failed with statuscode: %d", status));
+		set_failure(c, EDGE_FAILURE, find_status_cause(status),
+			    arena_printf(&c->a, "HTTP probe failed with statuscode: %d", status));
 }
 
 static void on_header(struct http_request *r, int status, const struct http_header *headers,
@@ -159,8 +176,9 @@ static void on_response_end(struct http_request *r, const struct err *e)
 	} else if (c->http == HTTP_WAITING && (r->status >= 200 || r->status == 101)) {
 		judge_status(c, r->status);
 	} else if (c->http == HTTP_WAITING) {
-		set_result(c, r->opened || c->redirects > 0 ? EDGE_FAILURE : EDGE_UNREACHED,
-			   probe_text_broken(&c->a, &c->peer, r->opened, e));
+		set_failure(c, r->opened || c->redirects > 0 ? EDGE_FAILURE : EDGE_UNREACHED,
+			    probe_broken_cause(r->opened || c->redirects > 0, e),
+			    probe_text_broken(&c->a, &c->peer, r->opened, e));
 	}
 	c->http = HTTP_NONE;
 	if (!c->settled)
@@ -267,7 +285,8 @@ static void on_grpc_down(void *data, const struct err *e)
 	struct probe_call *c = data;
 
 	c->grpc = NULL;
-	set_result(c, EDGE_FAILURE, probe_text_broken(&c->a, &c->peer, false, e));
+	set_failure(c, EDGE_FAILURE, probe_broken_cause(false, e),
+		    probe_text_broken(&c->a, &c->peer, false, e));
 	finish_if_idle(c);
 }
 
@@ -305,7 +324,8 @@ static void on_timer(struct loop_timer *timer)
 	else if (c->http == HTTP_WAITING && c->request.status >= 200)
 		judge_status(c, c->request.status);
 	else
-		set_result(c, EDGE_FAILURE, probe_text_timeout(&c->a, &c->peer));
+		set_failure(c, EDGE_FAILURE, CAUSE(ProbeTimedOut),
+			    probe_text_timeout(&c->a, &c->peer));
 	finish_if_idle(c);
 }
 

@@ -8,7 +8,8 @@
 
 struct probe_call;
 /* Called exactly once, never inside the functions below. The call and the reason are then freed. */
-typedef void probe_done_fn(void *data, enum edge_verdict verdict, const char *reason);
+typedef void probe_done_fn(void *data, enum edge_verdict verdict, const struct cause *cause,
+			   const char *reason);
 /* The probe is borrowed until `done`. */
 struct probe_call *probe_call_start(struct loop *loop, const struct edge_probe *probe,
 				    probe_done_fn *done, void *data);

@@ -60,13 +60,14 @@ static void end_job(struct job *job)
 		loop_timer_start(&r->idle, IDLE_MS);
 }
 
-static void on_done(void *data, enum edge_verdict verdict, const char *reason)
+static void on_done(void *data, enum edge_verdict verdict, const struct cause *cause,
+		    const char *reason)
 {
 	struct job *job = data;
 	const struct edge_message m = {
 		.type = EDGE_PROBE_RESULT,
 		.result = { job->probe.id, verdict,
-			    BYTES(reason, strnlen(reason, EDGE_REASON_BYTES)) },
+			    BYTES(reason, strnlen(reason, EDGE_REASON_BYTES)), cause },
 	};
 
 	check_for_stall(job);

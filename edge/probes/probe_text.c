@@ -6,6 +6,7 @@
 #include "edge/probes/probe_text.h"
 
 #include "base/address.h"
+#include "base/cause/cause.h"
 
 const char *probe_text_cause(struct arena *a, const struct probe_peer *peer, const char *cause)
 {
@@ -41,6 +42,15 @@ static const char *name_error(bool connected, const struct err *e)
 	if (e->code == ERR_TIMEOUT)
 		return "i/o timeout";
 	return e->message;
+}
+
+const struct cause *probe_broken_cause(bool connected, const struct err *e)
+{
+	if (e == NULL)
+		return NULL;
+	if (e->code == ERR_TIMEOUT)
+		return CAUSE(ProbeTimedOut);
+	return !connected && e->cause == CAUSE(ConnectionRefused) ? CAUSE(ProbeRefused) : NULL;
 }
 
 const char *probe_text_broken(struct arena *a, const struct probe_peer *peer, bool connected,

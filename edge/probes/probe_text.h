@@ -22,4 +22,7 @@ const char *probe_text_cause(struct arena *a, const struct probe_peer *peer, con
 const char *probe_text_grpc(struct arena *a, const struct probe_peer *peer, int status,
 			    const char *message);
 
+/* The cause that goes with probe_text_broken; NULL: it is not known. */
+const struct cause *probe_broken_cause(bool connected, const struct err *e);
+
 #endif

@@ -19,6 +19,8 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/cause/cause.h"
+#include "workers/image/curl_adapter.h"
 #include "workers/image/image_challenge.h"
 #include "workers/image/image_refusal.h"
 #include "api/machinery/codec/json.h"
@@ -232,6 +234,30 @@ static struct bytes origin_of(const char *url)
 	return BYTES(url, (size_t)(host - url) + strcspn(host, "/?#"));
 }
 
+static const struct cause *find_transfer_cause(const struct registry_http *r, CURLcode code)
+{
+	long of_proxy = 0;
+
+	r->lib->curl_easy_getinfo(r->curl, CURLINFO_HTTP_CONNECTCODE, &of_proxy);
+	if (of_proxy >= 400)
+		return CAUSE(RegistryProxyFailed);
+	switch (code) {
+	case CURLE_COULDNT_RESOLVE_PROXY:
+		return CAUSE(RegistryProxyFailed);
+	case CURLE_COULDNT_RESOLVE_HOST:
+		return CAUSE(RegistryUnresolved);
+	case CURLE_COULDNT_CONNECT:
+	case CURLE_OPERATION_TIMEDOUT:
+		return CAUSE(RegistryUnreachable);
+	case CURLE_PEER_FAILED_VERIFICATION:
+		return CAUSE(RegistryUntrusted);
+	case CURLE_SSL_CONNECT_ERROR:
+		return curl_handshake_cause(r->curl_message);
+	default:
+		return NULL;
+	}
+}
+
 static struct err *curl_error(struct registry_http *r, const char *url, CURLcode code)
 {
 	struct err *e = r->error;
@@ -239,10 +265,11 @@ static struct err *curl_error(struct registry_http *r, const char *url, CURLcode
 	r->error = NULL;
 	if (e != NULL)
 		return e;
-	return err_new(code == CURLE_OPERATION_TIMEDOUT ? ERR_TIMEOUT : ERR_UNAVAILABLE,
-		       "failed to do request to %.*s: %s", (int)origin_of(url).len, url,
-		       r->curl_message[0] != '\0' ? r->curl_message
-						  : r->lib->curl_easy_strerror(code));
+	e = err_new(code == CURLE_OPERATION_TIMEDOUT ? ERR_TIMEOUT : ERR_UNAVAILABLE,
+		    "failed to do request to %.*s: %s", (int)origin_of(url).len, url,
+		    r->curl_message[0] != '\0' ? r->curl_message
+					       : r->lib->curl_easy_strerror(code));
+	return err_because(find_transfer_cause(r, code), e);
 }
 
 static void set_pem(struct registry_http *r, const struct registry_pem *pem, CURLoption as_file,
@@ -313,8 +340,7 @@ static bool is_refusal(const struct registry_http *r, const struct registry_requ
 	r->lib->curl_easy_getinfo(r->curl, CURLINFO_HTTP_CONNECTCODE, &of_proxy);
 	return status == 403 || status == 404 || of_proxy == 403 || of_proxy == 407 ||
 	       (status == 401 && (q->authorization != NULL || q->form != NULL)) ||
-	       ((cert->file != NULL || cert->text != NULL) &&
-		strstr(r->curl_message, " alert ") != NULL);
+	       ((cert->file != NULL || cert->text != NULL) && curl_reports_alert(r->curl_message));
 }
 
 static struct err *send_request(struct registry_http *r, const struct registry_request *q,
@@ -364,6 +390,23 @@ static char *explain_refusal(const struct registry_http *r)
 	return mem_printf("%s%s", reason[0] != '\0' ? ": " : "", reason);
 }
 
+static const struct cause *find_status_cause(long status)
+{
+	switch (status) {
+	case 401:
+		return CAUSE(RegistryWantsLogin);
+	case 403:
+	case 451:
+		return CAUSE(RegistryForbids);
+	case 407:
+		return CAUSE(RegistryProxyFailed);
+	case 429:
+		return CAUSE(RegistryRateLimited);
+	default:
+		return CAUSE(RegistryFailed);
+	}
+}
+
 static struct err *status_error(const struct registry_http *r, const char *url, long status)
 {
 	scoped_free char *why = explain_refusal(r);
@@ -374,9 +417,11 @@ static struct err *status_error(const struct registry_http *r, const char *url, 
 					     : ERR_PROTOCOL;
 
 	if (code == ERR_NOT_FOUND)
-		return err_new(code, "%s: not found%s", r->setup->image, why);
-	return err_new(code, "unexpected status from the registry at %.*s: %ld%s",
-		       (int)origin_of(url).len, url, status, why);
+		return err_because(CAUSE(ImageNotFound),
+				   err_new(code, "%s: not found%s", r->setup->image, why));
+	return err_because(find_status_cause(status),
+			   err_new(code, "unexpected status from the registry at %.*s: %ld%s",
+				   (int)origin_of(url).len, url, status, why));
 }
 
 static bool is_temporary(const struct registry_http *r, const struct err *e, long status)
@@ -586,11 +631,13 @@ static struct err *next_authorization(struct registry_http *r, struct login *l)
 			return NULL;
 		first = err_keep_first(first, e);
 	}
-	return err_new(ERR_UNAUTHORIZED,
-		       "pull access denied, repository does not exist or may require "
-		       "authorization: authorization failed%s%s%s",
-		       auths->count > 0 ? "" : ": no basic auth credentials",
-		       first != NULL ? ": " : "", first != NULL ? first->message : why);
+	return err_because(CAUSE(RegistryWantsLogin),
+			   err_new(ERR_UNAUTHORIZED,
+				   "pull access denied, repository does not exist or may require "
+				   "authorization: authorization failed%s%s%s",
+				   auths->count > 0 ? "" : ": no basic auth credentials",
+				   first != NULL ? ": " : "",
+				   first != NULL ? first->message : why));
 }
 
 static void offer_credentials(struct registry_http *r, struct login *l,

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "agent/network/pod/cni.h"
+#include "base/cause/cause.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
 
@@ -55,7 +56,8 @@ static struct err *place_lease(const char *dir, const char *file, const struct c
 		if (errno != EEXIST)
 			return err_errno(errno, "cannot create '%s'", path);
 	} while (!ip_eq(ip, &start));
-	return err_new(ERR_UNAVAILABLE, "no address is free");
+	return err_because(CAUSE(PodAddressesExhausted),
+			   err_new(ERR_UNAVAILABLE, "no address is free"));
 }
 
 /* Without O_TRUNC, after which ext4 would write the file to the disk at once. */

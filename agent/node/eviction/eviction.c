@@ -21,6 +21,7 @@
 #include "agent/pod/admit.h"
 #include "api/client/events.h"
 #include "api/machinery/metadata.h"
+#include "base/cause/cause.h"
 #include "base/closing.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -147,6 +148,11 @@ static bool evict_pod(struct eviction *e)
 {
 	const struct eviction_pod *p = choose_pod(e);
 	const struct eviction_thresholds *t = &e->config.keys->eviction;
+	static const struct cause *const causes[] = {
+		[EVICTION_MEMORY_PRESSURE] = CAUSE(EvictedForMemory),
+		[EVICTION_DISK_PRESSURE] = CAUSE(EvictedForDisk),
+		[EVICTION_PID_PRESSURE] = CAUSE(EvictedForPIDs),
+	};
 	bool hard = e->config.space->pressure.hard[e->signal];
 	struct arena *a = &e->survey.arena;
 	const char *uid, *message;
@@ -162,7 +168,8 @@ static bool evict_pod(struct eviction *e)
 				   &e->seen[e->signal], p);
 	log_warn("evicting a pod", LOG_STR("pod", metadata_name(a, p->pod)),
 		 LOG_STR("why", message));
-	err = agent_pods_evict(e->config.pods, uid, message, true, hard ? GRACE_S : t->pod_grace_s);
+	err = agent_pods_evict(e->config.pods, uid, causes[eviction_signals[e->signal].condition],
+			       message, true, hard ? GRACE_S : t->pod_grace_s);
 	metric_add(&evictions[e->signal], err == NULL);
 	err_free(err); /* The pod ended meanwhile. */
 	free(e->victim);
@@ -184,8 +191,8 @@ static bool evict_over_limit(struct eviction *e)
 
 		if (message == NULL || admit_is_critical(pods[i].pod))
 			continue;
-		err = agent_pods_evict(e->config.pods, e->survey.pods[i].uid, message, false,
-				       GRACE_S);
+		err = agent_pods_evict(e->config.pods, e->survey.pods[i].uid,
+				       CAUSE(StorageLimitExceeded), message, false, GRACE_S);
 		any |= err == NULL;
 		err_free(err); /* The pod ended meanwhile. */
 	}

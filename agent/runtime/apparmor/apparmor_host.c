@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/runtime/apparmor/apparmor.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 
@@ -90,7 +91,10 @@ static struct err *find_profile(const char *name)
 		found = end != NULL && bytes_eq_str(BYTES(line, (size_t)(end - line)), name);
 	}
 	fclose(f);
-	return found ? NULL : err_new(ERR_NOT_FOUND, "apparmor profile not found %s", name);
+	if (found)
+		return NULL;
+	return err_because(CAUSE(SecurityProfileMissing),
+			   err_new(ERR_NOT_FOUND, "apparmor profile not found %s", name));
 }
 
 static bool is_default_loaded(void)

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "agent/runtime/cri/cri_impl.h"
+#include "agent/runtime/runtime_adapter.h"
 
 #define INTENT "pulling"
 
@@ -260,6 +261,8 @@ static void on_pulled(struct cri_task *t, void *response, struct err *e)
 {
 	struct pull *p = t->data;
 
+	if (e != NULL)
+		e = err_because(runtime_pull_cause(e->message), e);
 	/* Without an answer, the runtime may have stored the image all the same. */
 	if (e != NULL && (p->canceled || e->code == ERR_UNAVAILABLE || e->code == ERR_TIMEOUT))
 		keep_intent(p);

@@ -3,6 +3,7 @@
 #include <limits.h>
 
 #include "agent/runtime/cri/translate.h"
+#include "agent/runtime/runtime_adapter.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "base/array.h"
@@ -43,11 +44,11 @@ struct value cri_read_info(struct arena *a, Cri__Entry *const *map, size_t count
 	return (struct value){ 0 };
 }
 
-/* cri-dockerd passes Docker's message on without a code. */
 struct err *cri_read_error(const struct err *e)
 {
-	return err_new(strstr(e->message, "No such container: ") != NULL ? ERR_NOT_FOUND : e->code,
-		       "%s", e->message);
+	const enum err_code code = runtime_lacks_container(e->message) ? ERR_NOT_FOUND : e->code;
+
+	return err_because(runtime_start_cause(e->message), err_new(code, "%s", e->message));
 }
 
 /* ---- Cgroups ---- */

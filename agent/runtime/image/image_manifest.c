@@ -13,6 +13,7 @@
 
 #include "agent/runtime/image/image_ref.h"
 #include "api/machinery/codec/json.h"
+#include "base/cause/cause.h"
 
 static struct err *invalid_field(const char *what)
 {
@@ -121,9 +122,11 @@ struct err *image_document_parse(struct arena *a, struct bytes json, struct imag
 		return NULL;
 	}
 	if (value_get(&root, "fsLayers") != NULL)
-		return err_new(ERR_BAD_REQUEST,
-			       "the manifest has Docker's schema 1, which is not supported: push "
-			       "the image again with a current tool");
+		return err_because(
+			CAUSE(ImageFormatObsolete),
+			err_new(ERR_BAD_REQUEST,
+				"the manifest has Docker's schema 1, which is not supported: push "
+				"the image again with a current tool"));
 	TRY(read_descriptor(a, value_get(&root, "config"), "the manifest's config", &d.config));
 	list = value_get(&root, "layers");
 	d.layer_count = value_count(list);

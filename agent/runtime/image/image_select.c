@@ -12,6 +12,7 @@
 
 #include "agent/runtime/image/image_documents.h"
 #include "base/architecture.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define OFFERED_BYTES_MAX 256
@@ -106,11 +107,13 @@ struct err *image_select_run(struct image_select *s, const char *digest)
 	s->manifest[0] = '\0';
 	e = visit_document(&x, digest, 0, true);
 	if (e == NULL && s->manifest[0] == '\0')
-		e = err_new(ERR_NOT_FOUND,
-			    "no match for platform in manifest: not found: linux/%s%s%.*s",
-			    ARCHITECTURE, x.offered.len > 0 ? "; the index lists " : "",
-			    (int)x.offered.len,
-			    x.offered.len > 0 ? (const char *)x.offered.data : "");
+		e = err_because(
+			CAUSE(ImageWrongPlatform),
+			err_new(ERR_NOT_FOUND,
+				"no match for platform in manifest: not found: linux/%s%s%.*s",
+				ARCHITECTURE, x.offered.len > 0 ? "; the index lists " : "",
+				(int)x.offered.len,
+				x.offered.len > 0 ? (const char *)x.offered.data : ""));
 	buf_deinit(&x.offered);
 	return e;
 }

@@ -239,9 +239,11 @@ static void report_failure(struct pull *p, const struct err *e)
 	if (e->code == ERR_CANCELED)
 		report_canceled(p);
 	else
-		report_later(p, "ErrImagePull",
-			     err_new(e->code, "failed to pull and unpack image \"%s\": %s%s", name,
-				     e->message, hint));
+		report_later(
+			p, "ErrImagePull",
+			err_because(e->cause,
+				    err_new(e->code, "failed to pull and unpack image \"%s\": %s%s",
+					    name, e->message, hint)));
 }
 
 /* Gives the answer of p to all requests that joined it. If p was canceled, the next one starts its
@@ -279,6 +281,7 @@ static void fail_pull(struct pull *p, struct err *cause)
 		e = err_new(cause->code, "%s; other nodes: %s", of_endpoints->message,
 			    cause->message);
 	}
+	e = err_because(p->outage != NULL ? p->outage->cause : cause->cause, e);
 	err_free(cause);
 	log_info("cannot pull an image", LOG_STR("image", p->ref.name), LOG_ERR(e));
 	report_failure(p, e);

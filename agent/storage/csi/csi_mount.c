@@ -25,6 +25,7 @@
 #include "api/machinery/csi_attachment.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/fencing.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 
 #define ATTACH_MS      120000
@@ -734,10 +735,11 @@ static void tick_mount(struct csi_mount *c)
 		return;
 	}
 	if (d == NULL && needs_driver(c)) {
-		finish_mount(
-			c, err_new(ERR_UNAVAILABLE,
-				   "driver name %s not found in the list of registered CSI drivers",
-				   c->volume.driver));
+		finish_mount(c, err_because(CAUSE(CSIDriverMissing),
+					    err_new(ERR_UNAVAILABLE,
+						    "driver name %s not found in the list of "
+						    "registered CSI drivers",
+						    c->volume.driver)));
 		return;
 	}
 	if (!prepare_mount(c))

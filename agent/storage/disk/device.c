@@ -15,6 +15,7 @@
 
 #define LOG_COMPONENT "volume"
 #include "agent/storage/disk/mount.h"
+#include "agent/storage/disk/mount_adapter.h"
 #include "base/log.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
@@ -272,11 +273,13 @@ struct err *disk_mount_export(const char *type, const char *source, const char *
 {
 	const char *const with[] = { "mount", "-t", type, "-o", options, "--", source, path, NULL };
 	const char *const without[] = { "mount", "-t", type, "--", source, path, NULL };
+	struct err *e;
 
 	TRY(dir_make(path, 0750));
 	if (disk_is_mount(path))
 		return NULL;
-	return program_check(options[0] != '\0' ? with : without, EXPORT_MS);
+	e = program_check(options[0] != '\0' ? with : without, EXPORT_MS);
+	return e != NULL ? err_because(disk_export_cause(e->message), e) : NULL;
 }
 
 bool disk_entry_is_content(const char *name)

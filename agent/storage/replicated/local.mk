@@ -30,6 +30,8 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/kernel/way_back.c \
 	agent/storage/replicated/layout.c \
 	agent/storage/replicated/layout.h \
+	agent/storage/replicated/master_adapter.c \
+	agent/storage/replicated/master_adapter.h \
 	agent/storage/replicated/process.c \
 	agent/storage/replicated/replicated.c \
 	agent/storage/replicated/replicated.h \

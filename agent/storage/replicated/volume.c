@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "replicated"
+#include "agent/storage/replicated/master_adapter.h"
 #include "agent/storage/replicated/replicated_impl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -63,9 +64,7 @@ static struct err *set_record(struct replicated_volume *v, const struct client_a
 	scoped_arena a = { 0 };
 	struct arena old = v->arena;
 
-	/* A master of an earlier release says NotFound too, but names no volume. */
-	if (answer->err == NULL || answer->err->code != ERR_NOT_FOUND ||
-	    strstr(answer->err->message, v->name) == NULL)
+	if (!replicated_record_is_gone(answer->err, v->name))
 		TRY(client_answer_read(&a, answer, &object));
 	next = replicated_read(&a, &object);
 	log_changes(v, &next);

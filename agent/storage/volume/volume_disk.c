@@ -112,7 +112,7 @@ const char *volume_disk_attachment(const struct volume_disk *d)
 struct err *volume_disk_reserve(const struct volume_disk *d, const char *pod_dir)
 {
 	if (d->error != NULL)
-		return err_new(d->error->code, "%s", d->error->message);
+		return err_copy(d->error);
 	return is_flex(d) ? flex_reserve(pod_dir, &d->flex) : san_reserve(pod_dir, &d->disk);
 }
 

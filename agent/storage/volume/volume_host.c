@@ -25,6 +25,7 @@
 #include "agent/storage/disk/mount.h"
 #include "agent/storage/disk/remove.h"
 #include "base/array.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/log.h"
 
@@ -182,9 +183,10 @@ struct err *host_path_check(const char *path, const char *type)
 			continue;
 		return there && (st.st_mode & S_IFMT) == types[i].format
 			       ? NULL
-			       : err_new(ERR_BAD_REQUEST,
-					 "hostPath type check failed: %s is not %s", path,
-					 types[i].is_not);
+			       : err_because(CAUSE(HostPathWrong),
+					     err_new(ERR_BAD_REQUEST,
+						     "hostPath type check failed: %s is not %s",
+						     path, types[i].is_not));
 	}
 	return err_new(ERR_BAD_REQUEST, "%s is an invalid volume type", type);
 }

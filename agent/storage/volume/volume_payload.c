@@ -12,6 +12,7 @@
 
 #include "agent/storage/volume/trust_bundle.h"
 #include "base/array.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/map.h"
 
@@ -96,10 +97,12 @@ static struct err *add_object(struct arena *a, const struct payload_inputs *in,
 	const struct value *items = value_get(source, "items");
 	bool optional = value_true(value_get(source, "optional"));
 
+	if (object == NULL && optional)
+		return NULL;
 	if (object == NULL)
-		return optional ? NULL
-				: err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
-					  kind == SOURCE_SECRET ? "secret" : "configmap", name);
+		return err_because(CAUSE(ConfigSourceMissing),
+				   err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
+					   kind == SOURCE_SECRET ? "secret" : "configmap", name));
 	if (value_count(items) == 0) {
 		TRY(add_all_keys(a, value_get(object, "data"), default_mode, files));
 		return add_all_keys(a, value_get(object, "binaryData"), default_mode, files);
@@ -110,11 +113,13 @@ static struct err *add_object(struct arena *a, const struct payload_inputs *in,
 		if (data == NULL && optional)
 			continue;
 		if (data == NULL)
-			return err_new(ERR_BAD_REQUEST, "%s key: %s",
-				       kind == SOURCE_SECRET
-					       ? "references non-existent secret"
-					       : "configmap references non-existent config",
-				       value_get_cstr(a, item, "key"));
+			return err_because(
+				CAUSE(ConfigKeyMissing),
+				err_new(ERR_BAD_REQUEST, "%s key: %s",
+					kind == SOURCE_SECRET
+						? "references non-existent secret"
+						: "configmap references non-existent config",
+					value_get_cstr(a, item, "key")));
 		TRY(add_file(a, files, value_get_cstr(a, item, "path"), value_bytes(data),
 			     get_mode(item, default_mode), -1));
 	}

@@ -55,7 +55,7 @@ static void answer_all(struct list *waiting, const struct err *e)
 		struct pod_volumes_request *r = w->request;
 
 		free(w);
-		r->done(r, e == NULL ? NULL : err_new(e->code, "%s", e->message));
+		r->done(r, err_copy(e));
 	}
 }
 
@@ -355,7 +355,7 @@ static void fail_queued(struct volume_pod *p, const struct err *e)
 	LIST_FOR_SAFE(link, &p->next) {
 		struct waiting *w = container_of(link, struct waiting, link);
 
-		fail_later(p->all, w->request, err_new(e->code, "%s", e->message));
+		fail_later(p->all, w->request, err_copy(e));
 		free(w);
 	}
 	list_init(&p->next);

@@ -344,7 +344,7 @@ TEST(pod_step, a_failed_probe_or_a_new_image_stops_a_container)
 	record_set(&c->spec_image, "one");
 	CHECK_STR(actions_of(&a, &pod, &r), "stop c");
 	record_set(&c->spec_image, "two");
-	record_set(&c->kill_message, "failed liveness probe, will be restarted");
+	c->stop_reason = STOP_FOR_LIVENESS_PROBE;
 	CHECK_STR(actions_of(&a, &pod, &r), "stop c");
 	pod_record_deinit(&r);
 }
@@ -498,12 +498,14 @@ TEST(pod_step, a_volume_is_durable_unless_its_type_is_read_only_or_in_memory)
 TEST(pod_step, a_container_that_was_stopped_to_be_replaced_is_restarted)
 {
 	static const struct {
-		const char *spec, *image, *kill_message, *want;
+		const char *spec, *image;
+		enum stop_reason reason;
+		const char *want;
 	} table[] = {
-		{ "{" ONE NEVER "}", "old", NULL, "start c" },
-		{ "{" ONE FAILURE "}", "old", NULL, "start c" },
-		{ "{" ONE FAILURE "}", "", "failed liveness probe, will be restarted", "start c" },
-		{ "{" ONE NEVER "}", "", "failed liveness probe, will be restarted", "drop" },
+		{ "{" ONE NEVER "}", "old", STOP_NOT_WANTED, "start c" },
+		{ "{" ONE FAILURE "}", "old", STOP_NOT_WANTED, "start c" },
+		{ "{" ONE FAILURE "}", "", STOP_FOR_LIVENESS_PROBE, "start c" },
+		{ "{" ONE NEVER "}", "", STOP_FOR_LIVENESS_PROBE, "drop" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
@@ -513,7 +515,7 @@ TEST(pod_step, a_container_that_was_stopped_to_be_replaced_is_restarted)
 		struct pod_container *c = &r.containers[0];
 
 		record_set(&c->spec_image, table[i].image);
-		record_set(&c->kill_message, table[i].kill_message);
+		c->stop_reason = table[i].reason;
 		c->must_restart = pod_restarts_after_stop(&pod, c);
 		CHECK_STR(actions_of(&a, &pod, &r), table[i].want);
 		pod_record_deinit(&r);

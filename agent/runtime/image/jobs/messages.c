@@ -2,6 +2,8 @@
 /* step: the fields of each message. Reading checks every bound that the agent relies on. */
 #include "agent/runtime/image/jobs/messages.h"
 
+#include "base/cause/cause.h"
+
 #define ERROR_BYTES_MAX 8192
 
 static void message_blob(struct fields *f, struct image_blob *b)
@@ -56,11 +58,14 @@ void message_error(struct fields *f, struct err **e)
 {
 	size_t code = *e != NULL ? (*e)->code : ERR_OK;
 	const char *text = *e != NULL ? (*e)->message : "";
+	const char *cause = *e != NULL ? cause_name((*e)->cause) : "";
 
 	fields_count(f, &code, ERR_CODE_COUNT - 1);
 	fields_text(f, &text);
+	fields_text(f, &cause);
 	if (f->out == NULL && code != ERR_OK)
-		*e = err_new((enum err_code)code, "%.*s", ERROR_BYTES_MAX, text);
+		*e = err_because(cause_find(BYTES_STR(cause)),
+				 err_new((enum err_code)code, "%.*s", ERROR_BYTES_MAX, text));
 }
 
 void message_archive(struct fields *f, struct image_archive_entry **entries, size_t *count)
