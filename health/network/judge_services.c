@@ -3,12 +3,13 @@
  * step: findings about Services: first what their selectors and ports show, then the connections that
  * nodes have tried, unless something else explains those. [fields: unchecked]
  */
+#include <fnmatch.h>
+
 #include "api/machinery/codec/json.h"
 #include "base/ip.h"
 #include "health/judge.h"
 
-/* With a tenth of a core, a start that needs seconds takes minutes. */
-#define SLOW_MILLICORES_MAX 100
+#define COMPARED_MAX 256
 
 static void report_service(struct judge *j, const struct value *service, struct finding f)
 {
@@ -60,6 +61,36 @@ const char *judge_mention_scale(const struct judge *j, const struct value *servi
 			    metadata_name(j->a, workload));
 }
 
+/*
+ * Operators of databases make a Service for each role, also for replicas where there are none. The
+ * rest of such a selector is right if another Service has it too, and has ready pods.
+ */
+static bool selects_vacant_role(const struct judge *j, const struct value *service)
+{
+	const struct value *selector = value_path(service, "spec.selector");
+	const struct value *others =
+		judge_list_in(j, "services", metadata_namespace(j->a, service));
+	struct value rest = value_object();
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < value_member_count(selector); i++) {
+		const struct member *m = value_member_at(selector, i);
+
+		if (fnmatch("*role", arena_text(&a, member_key(m)), FNM_CASEFOLD) != 0)
+			value_set_key(&a, &rest, member_key(m), m->value);
+	}
+	if (rest.len == 0 || rest.len == value_member_count(selector) || !judge_may_search(j))
+		return false;
+	for (size_t i = 0; i < value_item_count(others) && i < COMPARED_MAX; i++) {
+		const struct value *other = value_item(others, i);
+
+		if (judge_has_labels(&rest, value_path(other, "spec.selector")) &&
+		    judge_endpoints(j, health_name_object(&a, other), "ready") != NULL)
+			return true;
+	}
+	return false;
+}
+
 static void judge_selector(struct judge *j, const struct value *service)
 {
 	struct finding f = { CHECK_ServiceWithoutPods,
@@ -67,7 +98,7 @@ static void judge_selector(struct judge *j, const struct value *service)
 			     .advice = "correct it, or delete the Service" };
 	const char *near;
 
-	if (value_get(j->facts, "unread") != NULL ||
+	if (value_get(j->facts, "unread") != NULL || selects_vacant_role(j, service) ||
 	    find_selected(j, service, metadata_namespace(j->a, service)) != NULL)
 		return;
 	f.detail = arena_json_text(j->a, value_path(service, "spec.selector"));
@@ -201,19 +232,17 @@ static void judge_external_name(struct judge *j, const struct value *service)
 {
 	struct finding f = { CHECK_ServiceMisdirected,
 			     .advice = "write it as NAME.NAMESPACE.svc with the cluster's domain" };
-	struct service_name n;
+	char *domain = value_cstr(j->a, value_path(service, "spec.externalName"));
+	const char *name = strsep(&domain, "."), *ns = strsep(&domain, ".") ?: "";
 	struct ip ip;
 
-	if (destination_split(j->a, judge_text(j, service, "spec.externalName"), &n)) {
-		const bool exists = judge_find(j, "services", n.ns, n.service) != NULL;
-
-		if (n.domain[0] == '\0' && (n.has_svc || exists))
-			f.text = "its externalName lacks the cluster's domain, and search domains "
-				 "do not apply to it";
-		else if (strcmp(n.domain, "cluster.local") == 0 &&
-			 judge_is_missing(j, "services", n.ns, n.service))
-			f.text = "the Service of its externalName does not exist";
-	}
+	if (domain == NULL ? judge_find(j, "services", ns, name) != NULL
+			   : strcmp(domain, "svc") == 0)
+		f.text = "its externalName lacks the cluster's domain, and search domains do not "
+			 "apply to it";
+	else if (strcmp(domain ?: "", "svc.cluster.local") == 0 &&
+		 judge_is_missing(j, "services", ns, name))
+		f.text = "the Service of its externalName does not exist";
 	if (f.text != NULL)
 		report_service(j, service, f);
 	if (ip_parse(value_bytes(value_path(service, "spec.externalName")), &ip))
@@ -307,40 +336,6 @@ static struct explanation explain_slices(const struct judge *j, const struct val
 				     "give the ports of Service and endpoints equal names" };
 }
 
-/* A CPU limit of the pod that is so low; NULL: it has none. The API writes those in thousandths. */
-static const char *find_low_cpu_limit(const struct judge *j, const struct value *pod)
-{
-	VALUE_FOR(c, value_path(pod, "spec.containers")) {
-		const char *limit = judge_text(j, c, "resources.limits.cpu");
-		char *unit;
-		const long long millicores = strtoll(limit, &unit, 10);
-
-		if (strcmp(unit, "m") == 0 && millicores > 0 && millicores <= SLOW_MILLICORES_MAX)
-			return limit;
-	}
-	return NULL;
-}
-
-/* No fact shows another port, so targetPort may well be right. */
-static struct explanation explain_closed_port(const struct judge *j, const struct value *pod,
-					      long long target)
-{
-	const char *limit = find_low_cpu_limit(j, pod);
-	struct explanation why = {
-		arena_printf(j->a, "nothing listens at its targetPort %lld on the address of a pod",
-			     target),
-		"if the program is still starting, give it a readinessProbe; otherwise see in its "
-		"log whether it listens at another port, or only on localhost"
-	};
-
-	if (limit != NULL) {
-		why.text = arena_printf(j->a, "%s, whose CPU limit of %s may slow its start",
-					why.text, limit);
-		why.advice = arena_printf(j->a, "raise that limit; %s", why.advice);
-	}
-	return why;
-}
-
 static struct explanation explain_refusal(const struct judge *j, const struct value *service,
 					  int64_t number)
 {
@@ -373,7 +368,12 @@ static struct explanation explain_refusal(const struct judge *j, const struct va
 				     (long long)target.integer, health_join_names(j->a, &declared)),
 			"set targetPort to the port of the pods"
 		};
-	return explain_closed_port(j, pod, target.integer);
+	/* No fact shows another port, so targetPort may well be right. */
+	return EXPLAINED(j,
+			 "if the program is still starting, give it a readinessProbe; otherwise "
+			 "see in its log whether it listens at another port, or only on localhost",
+			 "nothing listens at its targetPort %lld on the address of a pod",
+			 (long long)target.integer);
 }
 
 /* Without registry and tag. */

@@ -47,7 +47,9 @@ struct explanation judge_explain_deaf(const struct judge *j, const struct value 
 			continue;
 		if (judge_number(s, "port") == port)
 			return EXPLAINED(
-				j, "let the program listen on all addresses (0.0.0.0 or ::)",
+				j,
+				"if others may connect to that port, let the program listen on all "
+				"addresses; otherwise use another port or an exec probe",
 				"the program listens at port %lld only on localhost", port);
 		if (!value_list_has(&ports, BYTES_STR(number)))
 			value_append(j->a, &ports, value_str(number));
@@ -62,22 +64,4 @@ struct explanation judge_explain_deaf(const struct judge *j, const struct value 
 			 "correct the targetPort or the probe's port, or the port of the program",
 			 "the program listens at port %s, not at %lld",
 			 health_join_names(j->a, &ports), port);
-}
-
-struct explanation judge_explain_probe(const struct judge *j, const struct value *pod,
-				       const char *message)
-{
-	struct explanation why = explain_message(MESSAGE_OF_PROBE, message);
-	struct destinations probed = { 0 };
-
-	if (why.text == NULL || strcasestr(message, "connection refused") == NULL)
-		return why;
-	destinations_find(j->a, message, false, &probed);
-	for (const struct destination *d = probed.items; d < probed.items + probed.count; d++) {
-		const struct explanation deaf = judge_explain_deaf(j, pod, "TCP", d->port);
-
-		if (d->port != 0 && deaf.text != NULL)
-			return EXPLAINED(j, deaf.advice, "%s: %s", why.text, deaf.text);
-	}
-	return why;
 }

@@ -38,50 +38,8 @@ static bool differs_by_node(const struct judge *j, const struct value *volume)
 	       value_list_has(value_path(volume, "spec.accessModes"), BYTES_STR("ReadWriteOnce"));
 }
 
-/* Where a well-known database writes, if nothing may have told it otherwise; or "". */
-static const char *find_data_directory(const struct judge *j, const struct value *container)
-{
-	static const char *const known[][2] = { { "postgres", "/var/lib/postgresql" },
-						{ "mysql", "/var/lib/mysql" },
-						{ "mariadb", "/var/lib/mysql" },
-						{ "mongo", "/data/db" },
-						{ "redis", "/data" } };
-	const struct value *variable = judge_find_named(value_get(container, "env"), "PGDATA");
-	const char *image = judge_text(j, container, "image"),
-		   *official = strstr(image, "library/");
-
-	if (variable != NULL)
-		return judge_text(j, variable, "value");
-	if (value_get(container, "args") != NULL || value_get(container, "command") != NULL ||
-	    value_get(container, "envFrom") != NULL)
-		return "";
-	if (official != NULL)
-		image = official + strlen("library/");
-	for (size_t i = 0; i < ARRAY_SIZE(known); i++)
-		if (bytes_eq_str(BYTES(image, strcspn(image, ":@")), known[i][0]))
-			return known[i][1];
-	return "";
-}
-
-/* The first container is a database, and has no mount at, above or below its data. */
-static bool writes_beside_volumes(const struct judge *j, const struct value *pod)
-{
-	const struct value *container = value_at(value_path(pod, "spec.containers"), 0);
-	const struct bytes data = BYTES_STR(find_data_directory(j, container));
-
-	VALUE_FOR(mount, value_get(container, "volumeMounts")) {
-		const struct bytes path = value_get_bytes(mount, "mountPath");
-
-		if (bytes_has_prefix(data, path) || bytes_has_prefix(path, data) ||
-		    bytes_has_prefix(path, BYTES_STR("/etc/mysql")))
-			return false;
-	}
-	return bytes_has_prefix(data, BYTES_STR("/"));
-}
-
 static void judge_claims_of_pod(struct judge *j, const struct value *pod)
 {
-	const bool misses_data = writes_beside_volumes(j, pod);
 	struct value mounted = value_object();
 
 	add_mounted(j, value_path(pod, "spec.containers"), &mounted);
@@ -104,13 +62,6 @@ static void judge_claims_of_pod(struct judge *j, const struct value *pod)
 					       "no container of the pod %s mounts the claim, so it "
 					       "keeps no data",
 					       metadata_name(j->a, pod)));
-		else if (misses_data)
-			report_claim(
-				j, claim,
-				EXPLAINED(j, "save the data, then correct mountPath",
-					  "the claim is not mounted at the data directory of the "
-					  "database in the pod %s, so a restart loses the data",
-					  metadata_name(j->a, pod)));
 		else if (differs_by_node(j, volume))
 			report_claim(
 				j, claim,

@@ -4,6 +4,7 @@
  * requests that the masters keep refusing. Only accounts that pods use count. [fields: unchecked]
  */
 #include "health/judge.h"
+#include "health/workloads/kubernetes_adapter.h"
 
 /* An application that is refused once may only have asked what it is allowed to do. */
 #define DENIALS_MIN        3
@@ -21,17 +22,6 @@ static bool is_account_in_use(const struct judge *j, const char *ns, const char 
 }
 
 /* ---- refused requests ---- */
-
-/* The text in quotes after the words, or "". */
-static const char *read_quoted(const struct judge *j, const char *message, const char *words)
-{
-	const char *at = strstr(message, words);
-
-	if (at == NULL)
-		return "";
-	at += strlen(words);
-	return arena_strndup(j->a, at, strcspn(at, "\""));
-}
 
 static bool binds_account(const struct value *binding, const char *ns, const char *account)
 {
@@ -59,19 +49,18 @@ static const char *explain_binding(const struct judge *j, const struct value *bi
 {
 	const char *ns = metadata_namespace(j->a, binding),
 		   *name = judge_text(j, binding, "roleRef.name");
-	const char *resource = read_quoted(j, refusal, "resource \"");
+	const struct denied_request denied = kubernetes_read_denial(j->a, refusal);
 	const struct value *role = judge_find(j, "clusterroles", "", name);
 
 	if (value_is(value_path(binding, "roleRef.kind"), "Role"))
 		role = judge_find(j, "roles", ns, name);
 	VALUE_FOR(rule, value_get(role, "rules")) {
-		if (!rule_has(rule, "resources", resource))
+		if (!rule_has(rule, "resources", denied.resource))
 			continue;
-		if (!rule_has(rule, "apiGroups", read_quoted(j, refusal, "API group \"")))
+		if (!rule_has(rule, "apiGroups", denied.group))
 			return arena_printf(
 				j->a, ": its role %s has that resource in other apiGroups", name);
-		if (ns[0] != '\0' &&
-		    strcmp(ns, read_quoted(j, refusal, "in the namespace \"")) != 0)
+		if (ns[0] != '\0' && strcmp(ns, denied.ns) != 0)
 			return arena_printf(
 				j->a,
 				": a RoleBinding gives it the role %s only within the namespace %s",

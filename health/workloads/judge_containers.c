@@ -1,31 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: findings from the status of a container: it has no image, does not start, or keeps ending. The
- * cause comes from messages, the exit status and, if it was read, the log. [fields: unchecked]
+ * cause comes from the node's Events and the exit status. A log is only quoted.
+ * [fields: unchecked]
  */
+#include "api/machinery/tripod/causes.h"
+#include "base/cause/cause.h"
 #include "health/judge.h"
 
 #define MINUTE_MS      INT64_C(60000)
 #define RECENT_MS      (10 * MINUTE_MS)
 #define SHORT_RUN_MS   (60 * MINUTE_MS)
-#define LINE_MAX_BYTES 300
+#define QUOTED_LINES   3
+#define LINE_MAX_BYTES 190
+/* Nodes repeat the Event of a lasting failure at least every five minutes. */
+#define EVENT_VALID_MS (15 * MINUTE_MS)
 
 static const char *find_last_words(struct arena *a, const struct value *log)
 {
 	scoped_arena scratch = { 0 };
 	char *rest = value_cstr(&scratch, log);
-	const char *last = "", *telling = NULL;
+	const char *lines[QUOTED_LINES], *words = "";
+	size_t count = 0;
 
-	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
 		if (line[0] != '\0')
-			last = line;
-		if (explain_message(MESSAGE_OF_PROGRAM, line).text != NULL)
-			telling = line;
-	}
-	return finding_cut_quote(a, BYTES_STR(telling != NULL ? telling : last), LINE_MAX_BYTES);
+			lines[count++ % QUOTED_LINES] = line;
+	for (size_t i = count - min(count, (size_t)QUOTED_LINES); i < count; i++)
+		words = arena_printf(
+			a, "%s%s%s", words, words[0] != '\0' ? "\n" : "",
+			finding_cut_quote(a, BYTES_STR(lines[i % QUOTED_LINES]), LINE_MAX_BYTES));
+	return words;
 }
 
-/* All pods of a controller share one log, which is searched once. */
+/* All pods of a controller share one log, which is cut once. */
 void judge_index_logs(struct judge *j)
 {
 	const struct value *logs = value_get(j->facts, "logs");
@@ -52,6 +60,16 @@ static const struct value *find_spec(const struct value *pod, const struct value
 		if (value_same_text(spec, c, "name"))
 			return spec;
 	return NULL;
+}
+
+const struct value *judge_container_event(const struct judge *j, const struct value *pod,
+					  const struct value *c, const char *topic)
+{
+	scoped_free char *key = mem_printf("%.*s {%.*s} %s", BYTES_ARGS(metadata_uid_bytes(pod)),
+					   BYTES_ARGS(value_get_bytes(c, "name")), topic);
+	const struct value *event = value_get(&j->container_events, key);
+
+	return judge_is_within(j, event, "lastTimestamp", EVENT_VALID_MS) ? event : NULL;
 }
 
 /* ---- images ---- */
@@ -142,35 +160,33 @@ static const char *find_other_holder(const struct judge *j, const struct value *
 	return NULL;
 }
 
-/* What sets the pod's node apart from one that has got the image. */
-static struct explanation compare_nodes(const struct judge *j, const struct value *pod,
-					const char *image, struct explanation why)
+/* For a registry that the pod's node does not resolve or reach. */
+static struct explanation explain_way(const struct judge *j, const struct value *pod,
+				      const char *image, const char *registry,
+				      const struct cause *cause)
 {
 	const struct value *machines = value_get(j->facts, "machines");
 	const struct value *proxy = value_get(
 		judge_find_named(machines, judge_text(j, pod, "spec.nodeName")), "usesProxy");
-	const bool is_forbidden = explain_is(why, EXPLAIN_REGISTRY_FORBIDS);
-	const char *other = NULL;
+	const char *other = judge_may_search(j) ? find_other_holder(j, pod, image) : NULL;
+	struct explanation why = judge_explain_cause(cause);
 
-	if ((is_forbidden || explain_is(why, EXPLAIN_REGISTRY_SILENT) ||
-	     explain_is(why, EXPLAIN_REGISTRY_UNKNOWN)) &&
-	    judge_may_search(j))
-		other = find_other_holder(j, pod, image);
-	if (other == NULL)
-		return why;
-	if (proxy != NULL && !value_true(proxy) &&
+	if (other != NULL && proxy != NULL && !value_true(proxy) &&
 	    value_true(value_get(judge_find_named(machines, other), "usesProxy")))
 		return EXPLAINED(
 			j,
 			"set HTTPS_PROXY and NO_PROXY in the agent's environment, and restart it",
-			"its node lacks the HTTP proxy that %s uses", other);
-	/* A login may have expired since the other node used it. */
-	if (is_forbidden && value_empty(value_path(pod, "spec.imagePullSecrets")))
+			"%s; it lacks the HTTP proxy that %s uses", why.text, other);
+	if (bytes_eq_str(BYTES(registry, strcspn(registry, ":")), "localhost"))
 		return (struct explanation){
-			"the registry refuses this node (403), as it does for a blocked address",
-			"use a mirror ('registries') or another public address; if the image is "
-			"private, give this node the login of the other"
+			"its registry is localhost, and none answers on the pod's node",
+			"name the registry by an address that all nodes reach"
 		};
+	/* A mirror for the host without its port, or for another spelling of it, is unused. */
+	if (strpbrk(registry, ".:") != NULL)
+		why.advice =
+			arena_printf(j->a, "%s; a mirror in 'registries' needs exactly the name %s",
+				     why.advice, registry);
 	return why;
 }
 
@@ -204,18 +220,6 @@ static struct finding mention_copies(const struct judge *j, const struct value *
 	return f;
 }
 
-/* A mirror for the host without its port, or for another spelling of it, is silently unused. */
-static const char *advise_mirror(const struct judge *j, const char *advice, const char *message,
-				 const char *registry)
-{
-	if (strpbrk(registry, ".:") == NULL || strstr(message, "; mirror ") != NULL)
-		return advice;
-	return arena_printf(j->a,
-			    "%s; no mirror was tried: in 'registries', one would need exactly the "
-			    "name %s",
-			    advice, registry);
-}
-
 /* The image may have been meant to come from such a file. */
 static struct finding mention_archives(const struct judge *j, const struct value *pod,
 				       struct finding f)
@@ -237,14 +241,25 @@ static struct finding mention_archives(const struct judge *j, const struct value
 	return f;
 }
 
+static const struct cause *find_pull_cause(const struct judge *j, const struct value *pod,
+					   const struct value *c)
+{
+	const struct value *reason = value_path(c, "state.waiting.reason");
+
+	if (value_is(reason, "InvalidImageName"))
+		return CAUSE(ImageNameInvalid);
+	if (value_is(reason, "ErrImageNeverPull"))
+		return CAUSE(ImageNeverPulled);
+	return cause_of_event(judge_container_event(j, pod, c, "Failed"));
+}
+
 static void report_pull(struct judge *j, const struct value *pod, const struct value *c)
 {
 	const char *image = judge_text(j, c, "image"),
 		   *message = judge_text(j, c, "state.waiting.message");
-	/* The name of an image may have any of the words that are looked for. */
-	const char *quote = strstr(message, "\": ");
-	struct explanation why = explain_message(MESSAGE_OF_PULL, quote != NULL ? quote : message);
+	const struct cause *cause = find_pull_cause(j, pod, c);
 	const struct explanation of_secrets = explain_pull_secrets(j, pod);
+	struct explanation why = judge_explain_cause(cause);
 	struct finding f = { CHECK_PodWithoutImage, .text = "the image cannot be pulled",
 			     .advice =
 				     "check its name, imagePullSecrets, and the node's way to the "
@@ -253,43 +268,41 @@ static void report_pull(struct judge *j, const struct value *pod, const struct v
 
 	/* Pulls from one registry mostly fail for one reason. */
 	f.cause = strchr(image, '/') != NULL ? arena_strndup(j->a, image, strcspn(image, "/")) : "";
-	why = compare_nodes(j, pod, image, why);
-	if (why.advice != NULL && strstr(why.advice, "Secrets") != NULL)
+	if (cause == CAUSE(RegistryWantsLogin) || cause == CAUSE(RegistryForbids))
 		why = of_secrets.text != NULL ? of_secrets : explain_login(j, pod, f.cause, why);
-	if (explain_is(why, EXPLAIN_REGISTRY_UNKNOWN) && strstr(f.cause, ".svc") != NULL)
-		why.text =
-			"its registry is named by a Service, and nodes do not use the cluster DNS";
-	if (explain_is(why, EXPLAIN_REGISTRY_SILENT) && strncmp(f.cause, "localhost", 9) == 0)
-		why = (struct explanation){
-			"its registry is localhost, and none answers on the pod's node",
-			"name the registry by an address that all nodes reach"
-		};
-	if (explain_is(why, EXPLAIN_REGISTRY_UNKNOWN) || explain_is(why, EXPLAIN_REGISTRY_SILENT))
-		why.advice = advise_mirror(j, why.advice, message, f.cause);
+	else if (cause == CAUSE(RegistryUnresolved) || cause == CAUSE(RegistryUnreachable))
+		why = explain_way(j, pod, image, f.cause, cause);
 	f = mention_copies(j, pod, find_spec(pod, c), judge_because(j, f, why));
 	judge_report_pod(j, pod, mention_archives(j, pod, f));
 }
 
 /* ---- starts ---- */
 
-struct explanation judge_explain_start(const struct judge *j, const struct value *pod,
-				       const char *message)
+static struct explanation explain_start(const struct judge *j, const struct value *pod,
+					const struct value *c)
 {
-	struct explanation why = UNEXPLAINED;
+	const struct cause *cause = cause_of_event(judge_container_event(j, pod, c, "Failed"));
+	const char *program =
+		value_cstr(j->a, value_at(value_get(find_spec(pod, c), "command"), 0));
 
-	if (strstr(message, "exec") != NULL) {
-		VALUE_FOR(c, value_path(pod, "spec.containers"))
-			if (strchr(value_cstr(j->a, value_at(value_get(c, "command"), 0)), ' ') !=
-			    NULL)
-				return (struct explanation){
-					"its command has program and arguments in one item",
-					"give each argument an item of its own, or use 'sh -c'"
-				};
-		why = judge_explain_setup(j, pod, message);
-	}
-	if (why.text == NULL && strstr(message, "not found") != NULL)
-		why = judge_explain_missing(j, pod);
-	return why.text != NULL ? why : explain_message(MESSAGE_OF_START, message);
+	if (cause == CAUSE(CommandMissing) && strchr(program, ' ') != NULL)
+		return (struct explanation){
+			"its command has program and arguments in one item",
+			"give each argument an item of its own, or use 'sh -c'"
+		};
+	if (value_is(value_path(c, "state.waiting.reason"), "CreateContainerConfigError"))
+		return judge_explain_sources(j, pod, cause);
+	return judge_explain_cause(cause);
+}
+
+/* The Event must be about this start, and not about that of the run before. */
+static bool waits_for_hook(const struct judge *j, const struct value *pod, const struct value *c)
+{
+	const struct value *event = judge_container_event(j, pod, c, "SlowPostStartHook");
+
+	return value_path(c, "state.waiting") != NULL && judge_is_settled(j, pod) &&
+	       strcmp(judge_text(j, event, "lastTimestamp"),
+		      judge_text(j, c, "lastState.terminated.finishedAt")) > 0;
 }
 
 /* ---- exits ---- */
@@ -301,49 +314,75 @@ static const struct value *find_last_run(const struct value *c)
 	return ended != NULL ? ended : value_path(c, "lastState.terminated");
 }
 
-/* The message of a probe that may have ended this run of a container; NULL: there is none. */
-static const char *find_fatal_probe(const struct judge *j, const struct value *pod,
-				    const struct value *run)
+/* The Event of a probe or hook that may have ended the container's last run; or NULL. */
+static const struct value *find_fatal_event(const struct judge *j, const struct value *pod,
+					    const struct value *c, const char *topic)
 {
-	const struct value *event = value_get(&j->fatal_probes, metadata_uid(j->a, pod));
-	const char *ended = judge_text(j, run, "finishedAt");
+	const struct value *event = judge_container_event(j, pod, c, topic);
+	const char *ended = judge_text(j, find_last_run(c), "finishedAt");
 
 	if (!judge_is_within(j, event, "lastTimestamp", RECENT_MS))
 		return NULL;
 	if (ended[0] != '\0' && strcmp(judge_text(j, event, "firstTimestamp"), ended) > 0)
 		return NULL;
-	return judge_text(j, event, "message");
+	return event;
 }
 
-/* For "dial tcp 10.244.0.2:3306: connect: connection refused". */
-static bool listens_by_now(const struct judge *j, const struct value *pod, const char *message)
+/* The field of such a probe, or NULL. A liveness probe runs only after a good start. */
+static const char *find_fatal_probe(const struct judge *j, const struct value *pod,
+				    const struct value *c)
 {
-	const char *end = strstr(message, ": connect: connection refused");
-	const char *colon = end != NULL ? memrchr(message, ':', (size_t)(end - message)) : NULL;
-
-	return colon != NULL &&
-	       judge_listens(judge_sockets(j, pod), "TCP", strtoll(colon + 1, NULL, 10));
+	if (find_fatal_event(j, pod, c, "livenessProbe") != NULL)
+		return "livenessProbe";
+	return find_fatal_event(j, pod, c, "startupProbe") != NULL ? "startupProbe" : NULL;
 }
 
-static struct explanation explain_probe(const struct judge *j, const struct value *pod,
-					const char *message)
+/* 0: the probe does not connect to the pod's address. */
+static long long find_probed_port(const struct value *pod, const struct value *probe)
 {
-	const struct explanation why = judge_explain_probe(j, pod, message);
-	const char *text =
-		message[0] == 'S' ? "its startup probe fails" : "its liveness probe fails";
+	static const char *const actions[] = { "httpGet", "tcpSocket", "grpc" };
 
-	if (listens_by_now(j, pod, message))
-		return EXPLAINED(
-			j,
+	for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
+		const struct value *action = value_get(probe, actions[i]);
+
+		if (action != NULL && value_empty(value_get(action, "host")))
+			return judge_resolve_port(action, pod);
+	}
+	return 0;
+}
+
+struct explanation judge_explain_probe(const struct judge *j, const struct value *pod,
+				       const struct value *c, const char *field)
+{
+	const struct cause *cause = cause_of_event(judge_container_event(j, pod, c, field));
+	const long long port = find_probed_port(pod, value_get(find_spec(pod, c), field));
+	struct explanation deaf;
+
+	if (cause != CAUSE(ProbeRefused) || port == 0)
+		return judge_explain_cause(cause);
+	if (judge_listens(judge_sockets(j, pod), "TCP", port))
+		return (struct explanation){
+			"the port was closed then, and is open now",
 			"give it more time with a startupProbe; if its first start was cut short, "
-			"check that its data is complete",
-			"%s while the program starts: the port was closed then, and is open now",
-			text);
+			"check that its data is complete"
+		};
+	deaf = judge_explain_deaf(j, pod, "TCP", port);
+	if (deaf.text == NULL)
+		return judge_explain_cause(cause);
+	return EXPLAINED(j, deaf.advice, "%s: %s", cause->text, deaf.text);
+}
+
+static struct explanation explain_fatal_probe(const struct judge *j, const struct value *pod,
+					      const struct value *c, const char *field)
+{
+	const struct explanation why = judge_explain_probe(j, pod, c, field);
+	const char *kind = strcmp(field, "startupProbe") == 0 ? "startup" : "liveness";
+
 	if (why.text == NULL)
-		return (struct explanation){ text,
-					     "correct the probe, or give the program more time "
-					     "with a startupProbe" };
-	return (struct explanation){ arena_printf(j->a, "%s: %s", text, why.text), why.advice };
+		return EXPLAINED(j,
+				 "read its log, correct the probe, or give the program more time",
+				 "its %s probe fails", kind);
+	return EXPLAINED(j, why.advice, "its %s probe fails: %s", kind, why.text);
 }
 
 static struct explanation explain_memory(const struct judge *j, const struct value *spec)
@@ -368,8 +407,6 @@ static struct explanation explain_status(long long status)
 		{ 0,
 		  { "its command finishes, and the pod restarts it",
 		    "give it a command that stays in the foreground, or use a Job" } },
-		{ 126, { "its command is not executable", "correct its mode or its interpreter" } },
-		{ 127, { "its command is not found", "correct the command, or the image" } },
 		{ 132,
 		  { "the node's processor lacks an instruction",
 		    "use another image, or give the virtual machine the host's type of CPU" } },
@@ -385,27 +422,23 @@ static struct explanation explain_status(long long status)
 struct explanation judge_explain_exit(const struct judge *j, const struct value *pod,
 				      const struct value *c, const char **ret_detail)
 {
-	const struct value *run = find_last_run(c), *event = judge_event(j, pod);
+	const struct value *run = find_last_run(c);
 	const long long status = judge_number(run, "exitCode");
 	/* A program that the agent stops mostly exits with 0, or 128 plus SIGKILL or SIGTERM. */
 	const bool seems_stopped = status == 0 || status == 137 || status == 143;
-	const char *probe = find_fatal_probe(j, pod, run), *message = judge_text(j, run, "message");
-	struct explanation why;
+	const char *probe = find_fatal_probe(j, pod, c), *message = judge_text(j, run, "message");
 
 	*ret_detail = message[0] != '\0' ? message : judge_last_words(j, pod);
 	if (value_is(value_get(run, "reason"), "OOMKilled"))
 		return explain_memory(j, find_spec(pod, c));
 	if (value_is(value_get(run, "reason"), "StartError"))
-		return judge_explain_start(j, pod, message);
-	if (value_is(value_get(event, "reason"), "FailedPostStartHook"))
-		return explain_message(MESSAGE_OF_START, "postStart");
-	why = judge_explain_line(j, pod, *ret_detail);
-	if (why.text == NULL)
-		why = explain_status(status);
+		return explain_start(j, pod, c);
+	if (seems_stopped && find_fatal_event(j, pod, c, "FailedPostStartHook") != NULL)
+		return judge_explain_cause(CAUSE(PostStartFailed));
 	if (probe == NULL || !seems_stopped)
-		return why;
-	*ret_detail = probe;
-	return explain_probe(j, pod, probe);
+		return explain_status(status);
+	*ret_detail = judge_text(j, judge_container_event(j, pod, c, probe), "message");
+	return explain_fatal_probe(j, pod, c, probe);
 }
 
 /* A container that runs is still failing until it has lasted much longer than the time before. */
@@ -416,7 +449,7 @@ static bool is_between_crashes(const struct judge *j, const struct value *pod,
 	const int64_t since_ms = judge_age_ms(j, last, "finishedAt"),
 		      lasted_ms = judge_age_ms(j, last, "startedAt") - since_ms;
 	const bool was_killed = value_is(value_get(last, "reason"), "OOMKilled") ||
-				find_fatal_probe(j, pod, last) != NULL;
+				find_fatal_probe(j, pod, c) != NULL;
 
 	if (last == NULL || since_ms < 0 || lasted_ms > SHORT_RUN_MS ||
 	    strstr(judge_text(j, last, "reason"), "Unknown") != NULL)
@@ -461,14 +494,17 @@ bool judge_container(struct judge *j, const struct value *pod, const struct valu
 		   *message = judge_text(j, c, "state.waiting.message");
 	const struct finding unstarted = { CHECK_PodNotStarted,
 					   .text = "a container cannot be started",
-					   .advice = "create what is missing, or correct the pod",
+					   .advice = "remove the cause that its node reports",
 					   .detail = message };
 
 	if (strstr(reason, "Image") != NULL)
 		report_pull(j, pod, c);
 	else if (strstr(reason, "Error") != NULL)
-		judge_report_pod(j, pod,
-				 judge_because(j, unstarted, judge_explain_start(j, pod, message)));
+		judge_report_pod(j, pod, judge_because(j, unstarted, explain_start(j, pod, c)));
+	else if (waits_for_hook(j, pod, c))
+		judge_report_pod(
+			j, pod,
+			judge_because(j, unstarted, judge_explain_cause(CAUSE(PostStartRunning))));
 	else if (keeps_ending(j, pod, c))
 		report_crash(j, pod, c);
 	else

@@ -3,7 +3,10 @@
  * step: findings about pods, in the order of their lives: scheduled, started, ready, ended. That of a
  * pod whose node, claim or namespace is blamed is an effect.
  */
+#include "api/machinery/tripod/causes.h"
+#include "base/cause/cause.h"
 #include "health/judge.h"
+#include "health/workloads/kubernetes_adapter.h"
 
 /* A pod that has failed stays for a long time, but says something about the present only so long. */
 #define FAILURE_MS (INT64_C(15) * 60000)
@@ -30,35 +33,38 @@ static const struct value *find_running_init(const struct value *pod)
 	return NULL;
 }
 
-static struct finding mention_setup(const struct judge *j, const struct value *pod,
-				    struct finding f)
+/* With the default policy, a StatefulSet replaces no pod while one is not ready. */
+static bool blocks_own_update(const struct judge *j, const struct value *pod)
 {
-	struct explanation also = UNEXPLAINED;
+	const struct value *owner = metadata_controller(pod);
+	const struct value *set = judge_find(j, "statefulsets", metadata_namespace(j->a, pod),
+					     judge_text(j, owner, "name"));
+	const char *wanted = judge_text(j, set, "status.updateRevision");
 
-	if (f.check != CHECK_PodLimited && f.check != CHECK_PodReferenceBroken &&
-	    !metadata_is_deleting(pod))
-		also = judge_suspect_setup(j, pod);
-	if (also.text != NULL) {
-		f.text = arena_printf(j->a, "%s; %s", f.text, also.text);
-		f.advice = arena_printf(j->a, "%s; otherwise %s", also.advice, f.advice);
-	}
-	return f;
+	return value_is(value_get(owner, "kind"), "StatefulSet") && wanted[0] != '\0' &&
+	       !condition_is(value_get(pod, "status"), "Ready", "True") &&
+	       !value_is(metadata_label(pod, "controller-revision-hash"), wanted);
 }
 
 void judge_report_pod(struct judge *j, const struct value *pod, struct finding f)
 {
 	const struct value *owner = metadata_controller(pod);
 	const bool has_run = f.check == CHECK_PodCrashes || f.check == CHECK_PodNotReady ||
-			     f.check == CHECK_PodComplains || find_running_init(pod) != NULL;
+			     (f.check == CHECK_PodNotStarted && find_running_init(pod) != NULL);
 	const char *policy = has_run ? judge_find_egress_policy(j, pod) : NULL;
 
 	f.level = FINDING_WARNING;
 	f.where = health_name_object(j->a, pod);
 	f.machine = judge_text(j, pod, "spec.nodeName");
-	if (strstr(f.text, EXPLAIN_UNRESOLVED) != NULL && judge_name_other_dns(pod) != NULL)
-		f.advice = judge_name_other_dns(pod);
-	f = mention_setup(j, pod, f);
-	if (policy != NULL && strstr(f.text, "NetworkPolicy") == NULL)
+	if (f.check != CHECK_PodLimited && f.check != CHECK_PodReferenceBroken &&
+	    !metadata_is_deleting(pod) && blocks_own_update(j, pod)) {
+		f.text = arena_printf(j->a,
+				      "%s; its StatefulSet has a newer template, but does not "
+				      "replace a pod that is not ready",
+				      f.text);
+		f.advice = arena_printf(j->a, "delete the pod; otherwise %s", f.advice);
+	}
+	if (policy != NULL)
 		f.advice =
 			arena_printf(j->a, "%s; the NetworkPolicy %s limits what it may connect to",
 				     f.advice, policy);
@@ -97,34 +103,53 @@ static void judge_unscheduled(struct judge *j, const struct value *pod)
 		f.detail = judge_text(j, pod, "spec.schedulerName");
 	}
 	/* A node that is lost or under pressure has a taint. */
-	f.is_effect = strstr(message, "taint") != NULL &&
+	f.is_effect = kubernetes_blames_taint(message) &&
 		      (judge_has_error(j, "node") || wants_blamed_node(j, pod));
 	judge_report_pod(j, pod, judge_because(j, f, judge_explain_unscheduled(j, pod, message)));
+}
+
+/* By its last warning. One about volumes or the sandbox is outdated once the sandbox exists. */
+static struct explanation explain_setup(const struct judge *j, const struct value *pod)
+{
+	const struct value *event = judge_event(j, pod), *reason = value_get(event, "reason");
+	struct explanation why = UNEXPLAINED;
+
+	if (condition_is(value_get(pod, "status"), "PodReadyToStartContainers", "True"))
+		return why;
+	if (value_is(reason, "FailedMount") || value_is(reason, "FailedAttachVolume")) {
+		why = judge_explain_sources(j, pod, cause_of_event(event));
+		if (why.text == NULL)
+			why = (struct explanation){
+				"a volume cannot be mounted",
+				"check the volume, and whether another node uses it"
+			};
+	} else if (value_is(reason, "FailedCreatePodSandBox")) {
+		why = judge_explain_cause(cause_of_event(event));
+		if (why.text == NULL)
+			why = (struct explanation){ "its network or sandbox cannot be set up",
+						    "run 'tripod check' on its node" };
+	}
+	return why;
 }
 
 static void judge_unstarted(struct judge *j, const struct value *pod)
 {
 	const struct value *init = find_running_init(pod);
-	struct explanation why;
 	struct finding f = { CHECK_PodNotStarted, .text = "has not started",
-			     .advice = "check its volumes and images",
+			     .advice = "read its Events",
 			     .detail = judge_text(j, judge_event(j, pod), "message") };
 
 	if (!judge_is_settled(j, pod))
 		return;
 	if (init == NULL) {
-		judge_report_pod(j, pod,
-				 judge_because(j, f, judge_explain_start(j, pod, f.detail)));
+		judge_report_pod(j, pod, judge_because(j, f, explain_setup(j, pod)));
 		return;
 	}
 	f.text = arena_printf(j->a, "has not started: its init container %s does not finish",
 			      judge_text(j, init, "name"));
 	f.advice = "read its log, which may say what it waits for";
 	f.detail = judge_last_words(j, pod);
-	why = judge_explain_line(j, pod, f.detail);
-	if (why.text == NULL)
-		why = judge_explain_waiting(j, pod, judge_text(j, init, "name"));
-	judge_report_pod(j, pod, judge_because(j, f, why));
+	judge_report_pod(j, pod, f);
 }
 
 static bool has_waiting_container(const struct value *pod)
@@ -135,6 +160,25 @@ static bool has_waiting_container(const struct value *pod)
 	return false;
 }
 
+/* Adds what the node says about the first container that fails its readiness or startup probe. */
+static struct finding mention_probe(const struct judge *j, const struct value *pod,
+				    struct finding f)
+{
+	VALUE_FOR(c, value_path(pod, "status.containerStatuses")) {
+		const bool has_started = value_true(value_get(c, "started"));
+		const char *field = has_started ? "readinessProbe" : "startupProbe";
+		const struct value *event = judge_container_event(j, pod, c, field);
+
+		if (event == NULL || value_true(value_get(c, "ready")))
+			continue;
+		f.text = arena_printf(j->a, "runs, but fails its %s probe",
+				      has_started ? "readiness" : "startup");
+		f.detail = judge_text(j, event, "message");
+		return judge_because(j, f, judge_explain_probe(j, pod, c, field));
+	}
+	return f;
+}
+
 static void judge_unready(struct judge *j, const struct value *pod)
 {
 	const struct value *ready = condition_find(value_get(pod, "status"), "Ready"),
@@ -142,7 +186,7 @@ static void judge_unready(struct judge *j, const struct value *pod)
 	const char *message = judge_text(j, event, "message"), *words = judge_last_words(j, pod);
 	struct finding f = { CHECK_PodNotReady, .text = "runs, but is not ready",
 			     .advice = "check its readiness probe and its log", .detail = message };
-	struct explanation why = judge_explain_line(j, pod, words);
+	struct explanation why = UNEXPLAINED;
 
 	if (!value_is(value_get(ready, "status"), "False") ||
 	    !judge_is_old(j, ready, "lastTransitionTime"))
@@ -154,13 +198,12 @@ static void judge_unready(struct judge *j, const struct value *pod)
 	} else if (event != NULL && !value_is(value_get(event, "reason"), "Unhealthy") &&
 		   has_waiting_container(pod)) {
 		f = (struct finding){ CHECK_PodNotStarted, .text = "has not started again",
-				      .advice = "check its volumes", .detail = message };
-		why = explain_message(MESSAGE_OF_START, message);
-	} else if (why.text != NULL) {
-		f.detail = arena_printf(j->a, "%s\n%s", words, message);
+				      .advice = "read its Events", .detail = message };
+		why = explain_setup(j, pod);
 	} else if (!judge_is_blamed(j, "node", judge_text(j, pod, "spec.nodeName"))) {
-		f.text = "runs, but fails its readiness probe";
-		why = judge_explain_probe(j, pod, message);
+		f = mention_probe(j, pod, f);
+		if (words[0] != '\0')
+			f.detail = arena_printf(j->a, "%s\nits log ends: %s", f.detail, words);
 	}
 	if (f.check == CHECK_PodNotReady && judge_may_search(j))
 		judge_references(j, pod);
@@ -202,6 +245,19 @@ static bool is_repeated(struct judge *j, const struct value *pod)
 	return count > 1;
 }
 
+/* Admission has a reason for each of its causes. */
+static const struct cause *find_expulsion_cause(const struct judge *j, const struct value *pod)
+{
+	const struct value *reason = value_path(pod, "status.reason");
+
+	if (value_is(reason, "SysctlForbidden"))
+		return CAUSE(SysctlForbidden);
+	if (value_is(reason, "NodeAffinity") || value_is(reason, "NodePorts") ||
+	    bytes_has_prefix(value_bytes(reason), BYTES_STR("OutOf")))
+		return CAUSE(NodeDoesNotFit);
+	return cause_of_event(judge_container_event(j, pod, NULL, "Evicted"));
+}
+
 static void judge_expelled(struct judge *j, const struct value *pod)
 {
 	const char *message = judge_text(j, pod, "status.message");
@@ -213,7 +269,8 @@ static void judge_expelled(struct judge *j, const struct value *pod)
 
 	if (has_ended_recently(j, pod) && is_repeated(j, pod))
 		judge_report_pod(
-			j, pod, judge_because(j, f, explain_message(MESSAGE_OF_EVICTION, message)));
+			j, pod,
+			judge_because(j, f, judge_explain_cause(find_expulsion_cause(j, pod))));
 }
 
 /* A Job reports for its pods. */
@@ -227,13 +284,16 @@ static void judge_failed(struct judge *j, const struct value *pod)
 	    !has_ended_recently(j, pod))
 		return;
 	VALUE_FOR(c, value_path(pod, "status.containerStatuses")) {
-		struct finding f = { CHECK_PodCrashes, .text = "has failed" };
+		struct finding f = { CHECK_PodCrashes, .text = "has failed",
+				     .advice = "correct the pod, and create it again" };
 		struct explanation why;
 
 		if (judge_number(c, "state.terminated.exitCode") == 0)
 			continue;
 		why = judge_explain_exit(j, pod, c, &f.detail);
-		if (why.text != NULL) /* Otherwise it may be a command that someone has tried. */
+		/* Any other may be a command that someone has tried. */
+		if (why.text != NULL ||
+		    value_is(value_path(c, "state.terminated.reason"), "StartError"))
 			judge_report_pod(j, pod, judge_because(j, f, why));
 		return;
 	}
@@ -267,6 +327,7 @@ void judge_pods(struct judge *j)
 		const struct value *phase = value_path(pod, "status.phase");
 
 		judge_limits(j, pod);
+		judge_connections(j, pod);
 		if (value_is(phase, "Failed"))
 			judge_failed(j, pod);
 		else if (metadata_is_deleting(pod))

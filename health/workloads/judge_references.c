@@ -3,6 +3,7 @@
  * step: findings about references that lead nowhere or to an old state, and about objects that nothing
  * reads. No status shows these. [fields: unchecked]
  */
+#include "base/cause/cause.h"
 #include "health/judge.h"
 
 static struct explanation explain_absent(const struct judge *j, const char *resource,
@@ -34,6 +35,16 @@ struct explanation judge_explain_missing(const struct judge *j, const struct val
 	if (account[0] != '\0' && judge_is_missing(j, "ServiceAccount", ns, account))
 		return explain_absent(j, "ServiceAccount", "service account", ns, account);
 	return UNEXPLAINED;
+}
+
+struct explanation judge_explain_sources(const struct judge *j, const struct value *pod,
+					 const struct cause *cause)
+{
+	struct explanation missing = UNEXPLAINED;
+
+	if (cause == NULL || cause == CAUSE(ConfigSourceMissing))
+		missing = judge_explain_missing(j, pod);
+	return missing.text != NULL ? missing : judge_explain_cause(cause);
 }
 
 /* Whether a person has written the key, or any if there is none, since the container has started. */
