@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/client/find.h"
+#include "cli/client/rights.h"
 #include "workers/image/jobs.h"
 #include "agent/edge/standby_main.h"
 #include "agent/runtime/image/image_builtin.h"
@@ -101,6 +102,27 @@ static bool changes_claim(const struct call *call)
 	       !call_only_reads(call);
 }
 
+/*
+ * Earlier releases ignore the context's namespace, and a line that has worked keeps its meaning. None
+ * has worked with --kubeconfig, or for a user without rights in the namespace `default`.
+ */
+static struct err *adopt_context_namespace(struct line *l, struct call *call)
+{
+	const struct line_option *cluster = line_option(l, "cluster");
+	const bool is_new = cluster != NULL && strcmp(cluster->typed, "--kubeconfig") == 0;
+	const bool uses_default = call_has(call, "namespace") || changes_claim(call);
+	const char *ns;
+
+	if (call_is_given(call, "namespace") || call_has(call, "all-namespaces") ||
+	    !(uses_default || call->command->run == run_volumes_list))
+		return NULL;
+	ns = masters_context_namespace(call);
+	if (ns[0] == '\0' || !((is_new && uses_default) || rights_exclude_default(call)))
+		return NULL;
+	line_add_option(l, "--namespace", "namespace", ns);
+	return call_bind(l, call->command, system_wall_ms(), call);
+}
+
 static struct err *check_installation(const struct line *l, const struct command *c)
 {
 	if (!release_is_client() || !command_needs_installation(c, l->word_count > 0))
@@ -137,6 +159,7 @@ static struct err *run_line(struct line *l, struct call *call)
 		TRY(confirm_guess(l, call));
 	if (!names_cluster)
 		TRY(masters_confirm_default(call));
+	TRY(adopt_context_namespace(l, call));
 	if (changes_claim(call))
 		TRY(masters_confirm_namespace(call, "default"));
 	TRY(confirm_before_run(call));

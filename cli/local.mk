@@ -9,6 +9,7 @@ cli_libcli_a_SOURCES = \
 	cli/access/dashboard.c \
 	cli/access/token.c \
 	cli/access/user.c \
+	cli/access/user_list.c \
 	cli/backups/actions.h \
 	cli/backups/age.c \
 	cli/backups/age.h \
@@ -55,6 +56,8 @@ cli_libcli_a_SOURCES = \
 	cli/client/etcd_lock.h \
 	cli/client/find.c \
 	cli/client/find.h \
+	cli/client/rights.c \
+	cli/client/rights.h \
 	cli/client/state_client.c \
 	cli/client/state_client.h \
 	cli/config_check.c \

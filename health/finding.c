@@ -193,16 +193,15 @@ void health_findings_add(struct arena *a, struct findings *list, struct finding 
 {
 	const struct check_row *row = &check_rows[f.check];
 	const bool is_at_machine = row->about == ABOUT_MACHINE || row->about == ABOUT_ROUTINE;
+	const char **const texts[] = { FINDING_TEXTS(f) };
 
 	ASSERT(f.check < CHECKS && f.text != NULL);
 	set_default(&f.where, "");
-	set_default(&f.advice, "");
-	set_default(&f.detail, "");
-	set_default(&f.cause, "");
-	set_default(&f.part, "");
 	set_default(&f.subject, row->subject);
 	set_default(&f.instance, f.where);
 	set_default(&f.machine, is_at_machine ? f.where : "");
+	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
+		set_default(texts[i], "");
 	f.text = hide_in_urls(a, f.text);
 	f.detail = hide_credentials(a, hide_in_urls(a, f.detail));
 	ARENA_GROW_BY_COUNT(a, list->items, list->count);
@@ -277,7 +276,7 @@ static struct value describe_finding(struct arena *a, const struct finding *f)
 			 { "check", value_str(check_rows[f->check].name) },
 			 { "subject", value_str(f->subject) }, { "where", value_list() },
 			 { "text", value_str(f->text) }, { "detail", value_str(f->detail) },
-			 { "advice", value_str(f->advice) });
+			 { "advice", value_str(f->advice) }, { "resources", value_list() });
 }
 
 /* Appends the items for the findings of one level that are effects, or that are none. */
@@ -304,6 +303,8 @@ static void merge_findings(struct arena *a, const struct findings *list, enum fi
 			continue;
 		value_set(a, &seen, member, value_bool(true));
 		value_append(a, value_get(value_item(items, place), "where"), value_str(f->where));
+		value_append(a, value_get(value_item(items, place), "resources"),
+			     value_str(f->resource));
 	}
 }
 

@@ -43,6 +43,11 @@ const char *finding_level_name(enum finding_level level);
 
 #define FINDING_EVERY_NODE "every node" /* As `where`. */
 
+/* What the judges say about a finding if they see only its namespace. An empty text: nothing. */
+struct finding_wording {
+	const char *text, *advice, *detail;
+};
+
 /*
  * `tripod support` publishes all but `detail`. So messages of other programs and values that users
  * wrote go only there; names, addresses and numbers may be anywhere. In a list, no text is NULL.
@@ -59,11 +64,16 @@ struct finding {
 	const char *machine;  /* The one that it concerns; by default `where`, if that is one. */
 	struct value peers;   /* The machines at the other end of a failed path, as a list. */
 	bool is_effect;       /* An earlier finding explains it. */
+	const char *resource; /* Of the object at `where`: "pods", "jobs.batch"; "": unknown. */
+	const char *workload; /* Of a pod: "deployments.apps/web", or "". */
+	struct finding_wording of_namespace, of_objects; /* With and without logs and Secrets. */
 };
 /* The addresses of all its texts, for an initializer. */
 #define FINDING_TEXTS(f)                                                                           \
 	&(f).where, &(f).text, &(f).advice, &(f).detail, &(f).cause, &(f).subject, &(f).part,      \
-		&(f).instance, &(f).machine
+		&(f).instance, &(f).machine, &(f).resource, &(f).workload, &(f).of_namespace.text, \
+		&(f).of_namespace.advice, &(f).of_namespace.detail, &(f).of_objects.text,          \
+		&(f).of_objects.advice, &(f).of_objects.detail
 
 /* Causes come before their effects. */
 struct findings {
@@ -90,7 +100,7 @@ bool finding_stops_rollout(const struct finding *f);
 
 /*
  * For people: the lists `findings` (errors first), `effects` and `skipped`, in which equal findings
- * are one item with a list `where`.
+ * are one item with a list `where`. The list `resources` has the resource of each of these places.
  */
 struct value findings_report(struct arena *a, const struct findings *list);
 /* "a, b, c and 7 more" for a list of strings. */

@@ -8,6 +8,7 @@
 
 #include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
+#include "health/attribution.h"
 #include "health/process/coverage.h"
 
 /* Sums of the numbers that machines report cannot overflow, nor can seconds as milliseconds. */
@@ -19,6 +20,7 @@ void judge_add(struct judge *j, struct finding f)
 {
 	f.is_effect |= j->finds_effects && f.level != FINDING_SKIPPED;
 	health_findings_add(j->a, &j->found, f);
+	judge_attribute(j, &j->found.items[j->found.count - 1]);
 	if (f.level == FINDING_ERROR && !f.is_effect)
 		value_set(j->a, &j->blamed, j->found.items[j->found.count - 1].subject,
 			  value_bool(true));
@@ -346,6 +348,7 @@ static void judge_objects(struct judge *j)
 	/* While writes are refused, no status is current. */
 	j->finds_effects = judge_has_error(j, "store");
 	judge_deletions(j);
+	judge_attribute_deletions(j);
 	judge_volumes(j);
 	judge_storage_use(j);
 	judge_access(j);
@@ -367,7 +370,8 @@ static void judge_objects(struct judge *j)
 		      "look for very large ones, and check the others with 'kubectl describe'");
 }
 
-struct findings health_judge(struct arena *a, const struct value *facts)
+static struct judge begin_judging(struct arena *a, const struct value *facts,
+				  struct judge_effort *effort)
 {
 	struct judge j = { .a = a, .facts = facts, .now_ms = judge_number(facts, "nowMs") };
 
@@ -375,10 +379,26 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	j.homes = j.addresses = j.running = j.last_words = value_object();
 	j.completions = j.certified = value_object();
-	j.effort = ARENA_NEW(a, struct judge_effort);
+	j.effort = effort;
 	j.effort->ns = BYTES("", 0);
 	j.effort->searches.shares = j.effort->comparisons.shares = value_object();
 	index_facts(&j);
+	return j;
+}
+
+struct findings judge_namespace_alone(struct arena *a, const struct value *facts,
+				      struct judge_effort *effort)
+{
+	struct judge j = begin_judging(a, facts, effort);
+
+	judge_objects(&j);
+	return j.found;
+}
+
+struct findings health_judge(struct arena *a, const struct value *facts)
+{
+	struct judge j = begin_judging(a, facts, ARENA_NEW(a, struct judge_effort));
+
 	judge_clocks(&j);
 	judge_store(&j);
 	judge_masters(&j);
@@ -398,5 +418,7 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	judge_node_services(&j);
 	judge_extensions(&j);
 	judge_objects(&j);
+	if (value_true(value_get(facts, "wantsWordings")))
+		judge_add_wordings(&j);
 	return j.found;
 }

@@ -18,7 +18,8 @@ struct judge_budget {
 	struct value shares; /* What each namespace has spent since the common part is used up. */
 };
 struct judge_effort {
-	struct bytes ns; /* Of the object that is judged. */
+	struct bytes ns;                   /* Of the object that is judged. */
+	const struct judge_cursor *cursor; /* At that object; NULL: none is judged. */
 	struct judge_budget searches, comparisons;
 	bool has_skipped_comparisons;
 };

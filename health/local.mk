@@ -2,6 +2,8 @@
 noinst_LIBRARIES += health/libhealth.a
 health_libhealth_a_CPPFLAGS = $(daemon_libdaemon_a_CPPFLAGS)
 health_libhealth_a_SOURCES = \
+	health/attribution.c \
+	health/attribution.h \
 	health/checks.tbl \
 	health/examine/examination.c \
 	health/examine/examination.h \
@@ -65,6 +67,7 @@ health_libhealth_a_SOURCES = \
 	health/process/steps.h \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
+	health/wording.c \
 	health/workloads/judge_access.c \
 	health/workloads/judge_clients.c \
 	health/workloads/judge_containers.c \

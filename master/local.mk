@@ -100,6 +100,8 @@ master_libmaster_a_SOURCES = \
 	master/health/objects.c \
 	master/health/peers.c \
 	master/health/peers.h \
+	master/health/reader_step.c \
+	master/health/reader_step.h \
 	master/health/rollouts.c \
 	master/health/watch_step.c \
 	master/health/watch_step.h \

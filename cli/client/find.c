@@ -144,8 +144,7 @@ struct err *masters_confirm_default(const struct call *call)
 					     path, masters_kubeconfig(call->a)));
 }
 
-/* "" if the context has none, or is for another cluster. */
-static const char *find_context_namespace(const struct call *call)
+const char *masters_context_namespace(const struct call *call)
 {
 	const char *context = call_text(call, "context"), *path = call_text(call, "cluster");
 	const char *kubeconfig = masters_kubeconfig(call->a);
@@ -168,7 +167,7 @@ struct err *masters_confirm_namespace(const struct call *call, const char *used)
 
 	if (used[0] == '\0' || call_is_given(call, "namespace"))
 		return NULL;
-	ns = terminal_printable(call->a, find_context_namespace(call));
+	ns = terminal_printable(call->a, masters_context_namespace(call));
 	if (ns[0] == '\0' || strcmp(ns, used) == 0)
 		return NULL;
 	sentence = arena_printf(call->a,

@@ -18,6 +18,8 @@ const char *masters_lab_dir(const struct call *call);
 const char *masters_default(struct arena *a); /* Of --cluster; NULL: there is none. */
 /* For a line that names no cluster. On a terminal, asks before a change of another one than $KUBECONFIG's. */
 struct err *masters_confirm_default(const struct call *call) MUST_CHECK;
+/* "" if the kubeconfig's context has none, or is for another cluster. */
+const char *masters_context_namespace(const struct call *call);
 /* Warns if the kubeconfig's context has another namespace than `used` ("": none), or asks before a change. */
 struct err *masters_confirm_namespace(const struct call *call, const char *used) MUST_CHECK;
 const char *masters_kubeconfig(struct arena *a); /* That of kubectl; it may be a list. */

@@ -13,6 +13,7 @@
 #include "api/machinery/kind_names.h"
 #include "api/machinery/metadata.h"
 #include "cli/client/find.h"
+#include "cli/client/rights.h"
 #include "daemon/client/terminal.h"
 
 #define RETRY_PAUSE_MS 500
@@ -131,18 +132,15 @@ struct kind_search {
 };
 
 /* Keeps the definition if it has the name that the user wrote. */
-static struct err *consider_definition(struct kind_search *s, const Tripod__V1__Object *object)
+static struct err *consider_definition(struct kind_search *s, const struct value *definition)
 {
 	const struct custom *first = s->client->custom;
 	scoped_err struct err *not_served = NULL;
 	struct custom *c = NULL;
-	struct value definition;
 	scoped_arena a = { 0 };
 
-	TRY(custom_definition_read(&a, BYTES(object->value.data, object->value.len), &definition,
-				   NULL));
-	not_served = custom_new(&definition, kind_preferred_version(&a, &definition), 0,
-				CUSTOM_HEAD, &c);
+	not_served =
+		custom_new(definition, kind_preferred_version(&a, definition), 0, CUSTOM_HEAD, &c);
 	if (not_served != NULL || !kind_is_named(&c->schema, c->schema.kinds, s->word)) {
 		custom_unref(c);
 		return NULL;
@@ -155,7 +153,7 @@ static struct err *consider_definition(struct kind_search *s, const Tripod__V1__
 	return err_new(ERR_BAD_REQUEST, "'%s' may mean %s.%s or %s: write one of these", s->word,
 		       schema_string(&first->schema, first->schema.kinds->plural),
 		       type_group(kind_type(&first->schema, first->schema.kinds)),
-		       metadata_name(&a, &definition));
+		       metadata_name(&a, definition));
 }
 
 static struct err *on_definitions(struct rpc *r, const void *message)
@@ -163,9 +161,36 @@ static struct err *on_definitions(struct rpc *r, const void *message)
 	struct kind_search *s = container_of(r, struct kind_search, rpc);
 	const Tripod__V1__ListResponse *page = message;
 
-	for (size_t i = 0; i < page->n_object; i++)
-		TRY(consider_definition(s, page->object[i]));
+	for (size_t i = 0; i < page->n_object; i++) {
+		const ProtobufCBinaryData *stored = &page->object[i]->value;
+		struct value definition;
+		scoped_arena a = { 0 };
+
+		TRY(custom_definition_read(&a, BYTES(stored->data, stored->len), &definition,
+					   NULL));
+		TRY(consider_definition(s, &definition));
+	}
 	s->request.continue_token = arena_strdup(&s->client->masters.arena, page->continue_token);
+	return NULL;
+}
+
+/* Discovery needs no right, but lacks the columns of a kind. */
+static struct err *search_definitions(struct kind_search *s)
+{
+	struct masters *m = &s->client->masters;
+	struct value outlines;
+	struct err *e;
+
+	do
+		e = state_client_call(s->client, &s->rpc, "/tripod.v1.State/List",
+				      &s->request.base);
+	while (e == NULL && s->request.continue_token[0] != '\0');
+	if (e == NULL || e->code != ERR_FORBIDDEN)
+		return e;
+	err_free(e);
+	TRY(rights_discover_definitions(m, &m->arena, &outlines));
+	VALUE_FOR(definition, &outlines)
+		TRY(consider_definition(s, definition));
 	return NULL;
 }
 
@@ -193,9 +218,7 @@ static struct err *find_custom_kind(struct state_client *c, const char *word)
 	name.resource = (char *)"customresourcedefinitions";
 	s.request.name = &name;
 	rpc_expect(&s.rpc, &tripod__v1__list_response__descriptor, on_definitions);
-	do
-		TRY(state_client_call(c, &s.rpc, "/tripod.v1.State/List", &s.request.base));
-	while (s.request.continue_token[0] != '\0');
+	TRY(search_definitions(&s));
 	if (c->custom == NULL && c->at != NULL)
 		TRY(search_past_definitions(&s));
 	if (c->custom == NULL)

@@ -2,6 +2,10 @@
 /* wiring: `tripod doctor` collects facts, judges them and prints the findings. [fields: unchecked] */
 #include <unistd.h>
 
+#include "api/machinery/codec/json.h"
+#include "api/machinery/text_format.h"
+#include "api/server/state/health_report.h"
+#include "cli/client/find.h"
 #include "cli/doctor/collect.h"
 #include "cli/doctor/space.h"
 #include "cli/output/listing.h"
@@ -10,6 +14,8 @@
 
 #define PER_SUBJECT_MAX 10
 #define EFFECTS_MAX     10
+#define REPORT_WAIT_MS  120000
+#define REPORT_PAUSE_MS 300
 
 static void add_headline(struct listing *l, const char *level, const struct value *finding)
 {
@@ -31,9 +37,9 @@ static void add_rows(struct listing *l, const struct value *finding)
 	LISTING_ROW(l, "", "", arena_printf(a, "-> %s", value_get_cstr(a, finding, "advice")));
 }
 
-static void print_findings(struct call *call, const struct findings *found, struct value space)
+static void print_findings(struct call *call, struct value report, struct value space)
 {
-	struct value report = findings_report(call->a, found), counts = value_object();
+	struct value counts = value_object();
 	struct listing l = { .a = call->a };
 	size_t hidden = 0, effects = 0;
 
@@ -61,7 +67,7 @@ static void print_findings(struct call *call, const struct findings *found, stru
 	value_set(call->a, &report, "space", space);
 	if (!call_wants_json(call))
 		doctor_print_space(call->a, &space);
-	if (counts.len == 0 && !call_wants_json(call))
+	if (counts.len == 0 && effects == 0 && !call_wants_json(call))
 		progress("no problem found");
 	listing_print_as(&l, call_wants_json(call), report);
 }
@@ -73,15 +79,89 @@ static bool knows_only_this_machine(const struct value *facts)
 	       value_get(facts, "status") == NULL;
 }
 
+/* A master answers with its last report, and only then judges again. */
+static struct err *await_report(struct call *call, const struct request_target *api, const char *ns,
+				struct value *ret)
+{
+	const char *path = arena_printf(call->a, HEALTH_OBJECTS_PATH "?namespace=%s", ns);
+	struct wait wait = { REPORT_WAIT_MS, REPORT_PAUSE_MS, "the master's examination" };
+
+	do {
+		struct err *e;
+
+		do
+			e = request_api(api, "GET", path, NULL, call->a, ret);
+		while (e != NULL && e->code == ERR_TOO_MANY_REQUESTS && wait_retry(&wait, e));
+		TRY(e);
+		if (value_true(value_get(ret, "isCurrent")))
+			return NULL;
+	} while (wait_again(&wait));
+	if (value_get(ret, "findings") == NULL)
+		return err_new(ERR_TIMEOUT, "the master has not finished its examination");
+	progress(
+		"warning: the master has not finished its examination, so findings may be missing");
+	return NULL;
+}
+
+static struct err *show_namespace(struct call *call, const char *ns)
+{
+	scoped_masters masters = { 0 };
+	scoped_err struct err *e = NULL;
+	struct request_target api;
+	struct value report;
+
+	if (call_has(call, "node") || call_is_given(call, "grace"))
+		return err_new(
+			ERR_BAD_REQUEST,
+			"'--node' and '--grace' are only for an examination of the whole cluster");
+	if (!format_ok(FORMAT_DNS1123_LABEL, BYTES_STR(ns)))
+		return err_new(ERR_BAD_REQUEST, "'%s' is not a valid namespace", ns);
+	TRY(masters_find(call, &masters));
+	TRY(masters_open_rest(&masters, &api));
+	/* A misspelt namespace would have no problem. Not every user may read it. */
+	e = request_api(&api, "GET", arena_printf(call->a, "/api/v1/namespaces/%s", ns), NULL,
+			call->a, &report);
+	if (e != NULL && e->code == ERR_NOT_FOUND)
+		return err_copy(e);
+	err_free(e);
+	e = await_report(call, &api, ns, &report);
+	if (e != NULL && e->code == ERR_FORBIDDEN)
+		return err_new(e->code, "you may list no objects in the namespace %s", ns);
+	if (e != NULL && e->code == ERR_NOT_FOUND)
+		return err_new(e->code,
+			       "the master's release has no findings by namespace: upgrade it");
+	if (e != NULL)
+		return err_copy(e);
+	json_numbers(&report);
+	print_findings(call, report, value_list());
+	return NULL;
+}
+
 struct err *run_doctor(struct call *call)
 {
 	struct value facts;
 	struct findings found;
-	struct err *e = doctor_collect(call, false, &facts, &found);
+	struct err *e;
 
+	if (call_has(call, "namespace"))
+		return show_namespace(call, call_text(call, "namespace"));
+	e = doctor_collect(call, false, &facts, &found);
+	if (e != NULL && e->code == ERR_FORBIDDEN) {
+		const char *ns = masters_context_namespace(call);
+
+		if (ns[0] != '\0') {
+			err_free(e);
+			progress(
+				"you may not examine the cluster, so this is only the namespace %s",
+				terminal_printable(call->a, ns));
+			return show_namespace(call, ns);
+		}
+		e = err_wrap(e, "without an administrator's rights, use '--namespace'");
+	}
 	if (e != NULL && !knows_only_this_machine(&facts))
 		return e;
 	if (e == NULL || findings_count(&found, FINDING_ERROR) > 0)
-		print_findings(call, &found, doctor_list_space(call->a, &facts));
+		print_findings(call, findings_report(call->a, &found),
+			       doctor_list_space(call->a, &facts));
 	return e;
 }

@@ -107,8 +107,6 @@ static struct err *refuse_option(const struct command *c, const struct line_opti
 {
 	const char *like = aliases_successor(c, given->name);
 
-	if (strcmp(given->name, "kubeconfig") == 0 && command_option(c, "cluster") != NULL)
-		like = "cluster";
 	if (like == NULL && given->is_of_noun)
 		return err_new(ERR_BAD_REQUEST, "option '%s' is not for 'tripod %s'", given->typed,
 			       c->name);

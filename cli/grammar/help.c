@@ -18,7 +18,8 @@ static const struct {
 } terms[] = {
 	{ "PATH", "PATH is a kubeconfig, the directory of a test cluster, or the configuration "
 		  "directory or file of a master. The default is the first that exists of "
-		  "/etc/tripod, /var/lib/tripod/up, $KUBECONFIG and ~/.kube/config." },
+		  "/etc/tripod, /var/lib/tripod/up, $KUBECONFIG and ~/.kube/config. "
+		  "--kubeconfig is another name of --cluster." },
 	{ "DURATION", "DURATION is for example 90 (seconds), 500ms, 5m, 1h30m or '2 days'." },
 	{ "TIME",
 	  "TIME is for example '10m ago', yesterday, 14:05, '2027-01-31 14:05' or "

@@ -7,6 +7,9 @@
 #include "cli/grammar/grammar.h"
 #include "daemon/config/config_reader.h"
 
+/* As in kubectl. It means --cluster, unless the command has an option of this name. */
+#define KUBECONFIG "--kubeconfig"
+
 /* By its name, or by its letter if that is not 0. */
 static const struct command_option *find_in_noun(const char *word, const char *name, char letter)
 {
@@ -38,6 +41,11 @@ static bool add_typed(struct line *l, const char *typed, const char *value)
 	if (value == NULL && (strcmp(typed, "-h") == 0 || strcmp(name, "help") == 0)) {
 		l->wants_help = true;
 		return false;
+	}
+	if (strcmp(typed, KUBECONFIG) == 0 && find_in_noun(l->noun, "cluster", 0) != NULL) {
+		line_add_option(l, typed, "cluster", value);
+		l->options[l->option_count - 1].is_of_noun = true;
+		return true;
 	}
 	line_add_option(l, typed, is_letter && o != NULL ? o->name : typed + 2, value);
 	l->options[l->option_count - 1].is_of_noun =
@@ -109,6 +117,8 @@ const struct command_option *line_option_of(const struct command *c,
 		if (o->letter == given->typed[1])
 			return o;
 	}
+	if (strcmp(given->typed, KUBECONFIG) == 0 && command_option(c, "kubeconfig") != NULL)
+		return command_option(c, "kubeconfig");
 	return command_option(c, given->name ?: "");
 }
 

@@ -28,6 +28,7 @@
 #include "master/health/full_step.h"
 #include "master/health/metric.h"
 #include "master/health/peers.h"
+#include "master/health/reader_step.h"
 #include "master/health/watch_step.h"
 
 /* Connecting a probe pod writes to the node's disk, so it stays from one time to the next. */
@@ -92,6 +93,8 @@ struct health_monitor {
 		uint64_t made_ms, renew_at_ms;
 		uint64_t full_ticket; /* Of the last full examination that it includes. */
 		char *json, *metrics;
+		struct arena arena;
+		struct findings shown;
 	} report;
 };
 
@@ -207,12 +210,13 @@ static bool add_last_probes(struct health_monitor *m, struct arena *a, struct va
 
 /* From memory and the last periodic probes. */
 static struct findings judge_memory(struct health_monitor *m, struct arena *a,
-				    struct health_round *round)
+				    struct health_round *round, bool wants_wordings)
 {
 	struct health_input *in = begin_judgement(
 		m, a, round->with_workloads ? HEALTH_FOR_WORKLOADS : HEALTH_FOR_ALERTS);
 	struct findings found;
 
+	value_set(a, &in->facts, "wantsWordings", value_bool(wants_wordings));
 	round->has_probes = add_last_probes(m, a, &in->facts);
 	found = conclude_judgement(m, in);
 	round->cpu_us = in->judgement.cpu_us;
@@ -326,7 +330,7 @@ static struct full_result examine_all(struct health_monitor *m, struct arena *ke
 {
 	scoped_arena a = { 0 };
 	const struct findings quick =
-		judge_memory(m, &a, &(struct health_round){ .with_workloads = true });
+		judge_memory(m, &a, &(struct health_round){ .with_workloads = true }, false);
 	struct health_input *in = begin_judgement(m, &a, HEALTH_FOR_DOCTOR);
 	const struct value digest = judgement_run(&in->judgement, JUDGEMENT_DIGEST, &in->facts);
 	/* Only this thread changes it. */
@@ -336,6 +340,7 @@ static struct full_result examine_all(struct health_monitor *m, struct arena *ke
 
 	if (!is_for_person)
 		full_spare_services(&a, last, (uint64_t)value_integer(&digest), &in->facts);
+	value_set(&a, &in->facts, "wantsWordings", value_bool(true));
 	health_peers_add_facts(&a, &m->from, &in->facts);
 	ask_agents(m,
 		   (struct examination){ &a, .depth = HEALTH_DOCTOR, .keep_ms = KEEP_POD_MS,
@@ -385,8 +390,10 @@ static struct value describe_findings(struct arena *a, const struct findings *fo
 				     *where = value_get(item, "where");
 			const int64_t places = where->len;
 
-			while (where->len > NAMED_MAX)
+			while (where->len > NAMED_MAX) {
+				value_remove_at(value_get(item, "resources"), where->len - 1);
 				value_remove_at(where, where->len - 1);
+			}
 			value_set(a, item, "places", value_int(places));
 		}
 	}
@@ -411,7 +418,7 @@ static void make_report(struct health_monitor *m, uint64_t full_ticket)
 	struct health_round round = { .with_workloads = true };
 	scoped_arena a = { 0 };
 	scoped_buf metrics = { 0 };
-	struct findings found = judge_memory(m, &a, &round), shown;
+	struct findings found = judge_memory(m, &a, &round, true), shown;
 	struct value report;
 	struct store_status st;
 	uint64_t now_ms;
@@ -428,6 +435,9 @@ static void make_report(struct health_monitor *m, uint64_t full_ticket)
 	pthread_mutex_lock(&m->lock);
 	replace_text(&m->report.json, arena_json_text(&a, &report));
 	replace_text(&m->report.metrics, arena_text(&a, buf_bytes(&metrics)));
+	arena_deinit(&m->report.arena);
+	m->report.arena = (struct arena){ 0 };
+	m->report.shown = health_findings_copy(&m->report.arena, &shown);
 	m->report.made_ms = now_ms;
 	m->report.full_ticket = full_ticket;
 	m->report.renew_at_ms =
@@ -547,7 +557,7 @@ struct findings health_monitor_round(struct health_monitor *m, struct arena *a,
 	pthread_mutex_lock(&m->lock);
 	want_probes(m, watch_interval(round->for_ms));
 	pthread_mutex_unlock(&m->lock);
-	found = judge_memory(m, a, round);
+	found = judge_memory(m, a, round, false);
 	round->has_probes &= add_last_full(m, a, false, &found);
 	return found;
 }
@@ -588,6 +598,15 @@ enum examination_state health_monitor_result(struct health_monitor *m, uint64_t 
 	return state;
 }
 
+/* With the lock. */
+static void want_report(struct health_monitor *m, uint64_t now_ms)
+{
+	if (now_ms >= m->report.renew_at_ms) {
+		m->report.is_wanted = true;
+		wake_worker(&m->quick_worker);
+	}
+}
+
 static void write_report(struct health_monitor *m, enum health_document document, struct buf *out)
 {
 	const uint64_t now_ms = system_monotonic_ms();
@@ -601,11 +620,42 @@ static void write_report(struct health_monitor *m, enum health_document document
 		want_probes(m, WATCH_INTERVAL_MS);
 	if (document == HEALTH_FINDINGS)
 		want_full(m, WATCH_INTERVAL_MS);
-	if (now_ms >= m->report.renew_at_ms) {
-		m->report.is_wanted = true;
-		wake_worker(&m->quick_worker);
-	}
+	want_report(m, now_ms);
 	pthread_mutex_unlock(&m->lock);
+}
+
+/*
+ * All users share one report. They can cause findings, after which an examination is soon due again,
+ * so their requests start one only after a whole interval.
+ */
+static bool write_for_reader(struct health_source *source, struct health_reader *r, struct buf *out)
+{
+	struct health_monitor *m = container_of(source, struct health_monitor, source);
+	const uint64_t now_ms = system_monotonic_ms();
+	struct value report = value_object();
+	scoped_arena a = { 0 };
+
+	if (!reader_is_admitted(&a, r))
+		return false;
+	pthread_mutex_lock(&m->lock);
+	if (m->full.done == 0 || now_ms >= m->full.schedule.ended_ms + WATCH_INTERVAL_MS)
+		want_full(m, WATCH_INTERVAL_MS);
+	want_report(m, now_ms);
+	if (m->report.json != NULL && now_ms < m->report.made_ms + REPORT_MAX_MS) {
+		struct findings shown = reader_select(&a, r, &m->report.shown);
+
+		if (read_term(m) == 0)
+			reader_note_gap(&a, &shown);
+		report = describe_findings(&a, &shown);
+		value_set(&a, &report, "judgedMs",
+			  value_int(system_wall_ms() - (int64_t)(now_ms - m->report.made_ms)));
+		value_set(&a, &report, "isCurrent",
+			  value_bool(!m->report.is_wanted &&
+				     m->report.full_ticket == m->full.requested));
+	}
+	json_write(out, &report);
+	pthread_mutex_unlock(&m->lock);
+	return true;
 }
 
 /* Writes "{}" until a report includes a full examination that began after the first request. */
@@ -660,6 +710,7 @@ struct health_monitor *health_monitor_new(const struct health_sources *sources)
 	struct health_monitor *m = NEW(struct health_monitor);
 
 	m->source.write = write_document;
+	m->source.write_for = write_for_reader;
 	m->from = *sources;
 	m->quick_worker = (struct worker){ m, run_quick_job };
 	m->full_worker = (struct worker){ m, run_full_job };
@@ -688,6 +739,7 @@ void health_monitor_free(struct health_monitor *m)
 	free(m->examination.machine);
 	arena_deinit(&m->examination.arena);
 	free(m->watch.facts);
+	arena_deinit(&m->report.arena);
 	free(m->report.json);
 	free(m->report.metrics);
 	pthread_mutex_destroy(&m->lock);

@@ -108,19 +108,16 @@ static void send_failure(struct http_exchange *x, int code, const char *reason)
 	http_reply(x, code, "application/json", BYTES_STR(status));
 }
 
-/* Refuses the request unless the user has the right `at`. */
-static bool check_access(struct api_server *s, struct http_exchange *x, const struct attributes *at)
+/* A proxy with all rights may act for a user who has few. */
+static struct err *identify_user(struct api_request *r)
 {
-	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena };
-	scoped_err struct err *e = api_authenticate(&r);
-	const char *reason = "";
+	TRY(api_authenticate(r));
+	return api_impersonate(r);
+}
 
-	/* A proxy with all rights may act for a user who has few. */
-	r.at = *at;
-	if (e == NULL)
-		e = api_impersonate(&r);
-	if (e == NULL && api_authorize(s, &r.user, at, r.a, &reason) == DECISION_ALLOW)
-		return true;
+/* For an error of identify_user, or else a reason of the authorizer. */
+static void send_refusal(struct http_exchange *x, const struct err *e, const char *reason)
+{
 	if (e == NULL && reason != login_unanswered)
 		send_failure(x, 403, "Forbidden");
 	else if (e == NULL || e->code == ERR_TOO_MANY_REQUESTS)
@@ -131,6 +128,18 @@ static bool check_access(struct api_server *s, struct http_exchange *x, const st
 		send_failure(x, 503, "ServiceUnavailable");
 	else
 		send_failure(x, 401, "Unauthorized");
+}
+
+/* Refuses the request unless the user has the right `at`. */
+static bool check_access(struct api_server *s, struct http_exchange *x, const struct attributes *at)
+{
+	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena, .at = *at };
+	scoped_err struct err *e = identify_user(&r);
+	const char *reason = "";
+
+	if (e == NULL && api_authorize(s, &r.user, at, r.a, &reason) == DECISION_ALLOW)
+		return true;
+	send_refusal(x, e, reason);
 	return false;
 }
 
@@ -185,6 +194,75 @@ static void serve_health(struct http_exchange *x, enum health_document document)
 		send_json(x, &out);
 	else
 		send_failure(x, 404, "NotFound");
+}
+
+struct findings_request {
+	struct health_reader reader;
+	struct api_request api;
+	struct value listable; /* The decisions about `list` so far, by resource. */
+	const char *reason;    /* login_unanswered if any decision is missing. */
+};
+
+static bool authorize_reader(struct findings_request *f, struct attributes at)
+{
+	const char *reason = "";
+
+	at.is_resource = true;
+	at.version = "*";
+	if (api_authorize(f->api.server, &f->api.user, &at, f->api.a, &reason) == DECISION_ALLOW)
+		return true;
+	if (reason == login_unanswered)
+		f->reason = reason;
+	return false;
+}
+
+static bool may_read(struct health_reader *r, const char *verb, const char *resource,
+		     const char *name)
+{
+	struct findings_request *f = container_of(r, struct findings_request, reader);
+	const bool lists = strcmp(verb, "list") == 0;
+	struct attributes at = ATTRIBUTES_NONE;
+	char *subresource, *group;
+	bool may;
+
+	if (lists && value_get(&f->listable, resource) != NULL)
+		return value_true(value_get(&f->listable, resource));
+	subresource = arena_strdup(f->api.a, resource);
+	group = strsep(&subresource, "/");
+	at.resource = strsep(&group, ".");
+	at.group = group != NULL ? group : "";
+	at.subresource = subresource != NULL ? subresource : "";
+	at.verb = verb;
+	at.ns = r->ns;
+	at.name = name;
+	may = authorize_reader(f, at);
+	if (lists)
+		value_set(f->api.a, &f->listable, resource, value_bool(may));
+	return may;
+}
+
+static void serve_object_findings(struct api_server *s, struct http_exchange *x,
+				  const struct query *q)
+{
+	struct findings_request f = {
+		{ query_get(q, "namespace"), query_get(q, "resource"), query_get(q, "name"),
+		  .may = may_read },
+		{ .server = s, .x = x, .loop = x->loop, .a = &x->arena, .at = ATTRIBUTES_NONE },
+		value_object(),
+	};
+	scoped_err struct err *e = identify_user(&f.api);
+	struct attributes all = ATTRIBUTES_NONE;
+	scoped_buf out = { 0 };
+
+	all.verb = all.group = all.resource = "*";
+	f.reader.is_administrator = e == NULL && authorize_reader(&f, all);
+	if ((f.reader.resource[0] == '\0') != (f.reader.name[0] == '\0') ||
+	    strchr(f.reader.name, '/') != NULL)
+		send_failure(x, 400, "BadRequest");
+	else if (e == NULL && health_report_write_for(&f.reader, &out) && f.reason == NULL)
+		send_json(x, &out);
+	else
+		send_refusal(x, e, f.reason);
 }
 
 /* The page sends the evictions itself, and so with the rights of its user. [fields: unchecked] */
@@ -306,6 +384,8 @@ bool dashboard_serve(struct api_server *s, struct http_exchange *x)
 		serve_volumes(s, x);
 	else if (strcmp(name, "findings") == 0)
 		serve_health(x, HEALTH_FINDINGS);
+	else if (strcmp(path, HEALTH_OBJECTS_PATH) == 0)
+		serve_object_findings(s, x, &q);
 	else if (strcmp(name, "examination") == 0)
 		serve_health(x, HEALTH_EXAMINATION);
 	else if (strcmp(name, "facts") == 0)

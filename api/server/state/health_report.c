@@ -15,3 +15,8 @@ bool health_report_write(enum health_document document, struct buf *out)
 		current->write(current, document, out);
 	return current != NULL;
 }
+
+bool health_report_write_for(struct health_reader *r, struct buf *out)
+{
+	return current != NULL && current->write_for(current, r, out);
+}
