@@ -213,7 +213,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/migrate.c \
 	tests/unit/cli/listing.c \
 	tests/unit/cli/preflight.c \
-	tests/unit/cli/restic_text.c \
+	tests/unit/cli/restic_adapter.c \
 	tests/unit/cli/rpc.c \
 	tests/unit/cli/settings.c \
 	tests/unit/cli/times.c \

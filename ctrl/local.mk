@@ -201,6 +201,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/pods.h \
 	ctrl/pods_rank.c \
 	ctrl/scales.c \
+	ctrl/status_adapter.c \
+	ctrl/status_adapter.h \
 	ctrl/scales.h \
 	ctrl/volume/attach_detach.c \
 	ctrl/volume/attachments.h \

@@ -19,6 +19,8 @@ health_libhealth_a_SOURCES = \
 	health/finding.c \
 	health/finding.h \
 	health/health.h \
+	health/ingress/events_adapter.c \
+	health/ingress/events_adapter.h \
 	health/ingress/judge_acme.c \
 	health/ingress/judge_ingresses.c \
 	health/ingress/judge_routing.c \
@@ -65,6 +67,8 @@ health_libhealth_a_SOURCES = \
 	health/process/steps.h \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
+	health/workloads/conditions_adapter.c \
+	health/workloads/conditions_adapter.h \
 	health/workloads/judge_access.c \
 	health/workloads/judge_clients.c \
 	health/workloads/judge_containers.c \

@@ -124,7 +124,7 @@ master_libmaster_a_SOURCES = \
 	master/manifests/next.c \
 	master/manifests/read.c \
 	master/manifests/record.c \
-	master/manifests/refusal.c \
+	master/manifests/refusal_adapter.c \
 	master/manifests/scan.c \
 	master/master.c \
 	master/master.h \

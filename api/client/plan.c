@@ -9,6 +9,7 @@
 
 #include "api/machinery/generated_name.h"
 #include "base/array.h"
+#include "base/cause/cause.h"
 #include "base/map.h"
 #include "base/rand.h"
 
@@ -278,7 +279,7 @@ void plan_retry(struct plan *p, const char *why)
 bool plan_failed_for_good(const struct plan_op *failure)
 {
 	return failure != NULL && failure->type == PLAN_CREATE &&
-	       strstr(failure->message, PLAN_TERMINATING) != NULL;
+	       failure->cause == CAUSE(NamespaceTerminating);
 }
 
 void plan_retry_failed(struct plan *p, const struct plan_op *failure)

@@ -258,6 +258,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/loss.h \
 	api/machinery/tripod/proxy_health.c \
 	api/machinery/tripod/proxy_health.h \
+	api/machinery/tripod/refusal_adapter.c \
+	api/machinery/tripod/refusal_adapter.h \
 	api/machinery/tripod/traffic.c \
 	api/machinery/tripod/test_pod.h \
 	api/machinery/tripod/traffic.h \

@@ -15,6 +15,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/own_names.h"
+#include "base/cause/cause.h"
 #include "base/stable_hash.h"
 #include "daemon/client/terminal.h"
 
@@ -76,7 +77,7 @@ static struct err *test_pod_security(const struct account *c, const char *ns, bo
 	e = request_api(c->api, "POST", path, &pod, a, &answer);
 	if (e != NULL && e->code != ERR_FORBIDDEN && e->code != ERR_BAD_REQUEST)
 		return err_wrap(e, "cannot test Pod Security in the namespace %s", ns);
-	*ret_is_enforced = e != NULL && strstr(e->message, "violates PodSecurity") != NULL;
+	*ret_is_enforced = e != NULL && e->cause == CAUSE(PodSecurityViolated);
 	err_free(e);
 	return NULL;
 }

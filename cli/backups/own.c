@@ -33,7 +33,8 @@ static struct err *read_secret(struct own_backups *o)
 
 	o->configured = e == NULL;
 	/* A missing socket is NOT_FOUND too. */
-	if (e == NULL || e->code != ERR_NOT_FOUND || strstr(e->message, BACKUP_SECRET "\"") == NULL)
+	if (e == NULL || e->code != ERR_NOT_FOUND ||
+	    !value_is(value_path(&o->secret, "details.name"), BACKUP_SECRET))
 		return err_wrap(e, "cannot get the settings from this master");
 	err_free(e);
 	o->secret = value_object();

@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/refusal_adapter.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "cli/host/options.h"
@@ -102,8 +104,7 @@ static struct err *try_server(void *data, const struct address *to)
 /* The server has the cluster's CA, so a refused name is one that the cluster has not been given. */
 static struct err *explain_mismatch(const struct joiner *j, struct err *e)
 {
-	if (strstr(e->message, "hostname mismatch") == NULL &&
-	    strstr(e->message, "IP address mismatch") == NULL)
+	if (e->cause != CAUSE(TLSNameMismatch))
 		return e;
 	err_free(e);
 	return err_new(
@@ -152,8 +153,7 @@ static struct err *request_as_witness(struct joiner *j, Tripod__V1__AdmitReply *
 	request.witness_request = (ProtobufCBinaryData){ .data = csr.data, .len = csr.len };
 	e = request_grpc(&j->to, "/tripod.v1.Join/Admit", &request.base,
 			 &tripod__v1__admit_reply__descriptor, &j->machine.arena, ret);
-	/* The answer of a master that does not know the field. */
-	if (e == NULL || strstr(e->message, "the machine is neither a master nor a node") == NULL)
+	if (e == NULL || !refusal_predates_witnesses(e))
 		return e;
 	err_free(e);
 	return err_new(ERR_CONFLICT,

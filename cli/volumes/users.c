@@ -6,10 +6,11 @@
  * its claims then. Admission refuses their new pods instead, and the empty claim that a StatefulSet
  * would create in place of the deleted one.
  */
+#include "api/machinery/tripod/refusal_adapter.h"
 #include "cli/volumes/volumes.h"
 
-#define BINDINGS  "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
-#define REFUSAL   "is getting another volume from 'tripod volumes'"
+#define BINDINGS "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
+
 #define WAKE_NOTE "tripod.io/volume-replaced"
 #define POLICY_MS 30000
 
@@ -77,7 +78,8 @@ struct value users_policy(const struct claim_call *c)
 		"\"namespaceSelector\":{\"matchLabels\":{\"kubernetes.io/metadata.name\":\"%s\"}},"
 		"\"resourceRules\":[{\"apiGroups\":[\"\"],\"apiVersions\":[\"v1\"],"
 		"\"operations\":[\"CREATE\"],\"resources\":[\"pods\",\"" CLAIMS "\"]}]},"
-		"\"validations\":[{\"reason\":\"Forbidden\",\"message\":\"claim %s " REFUSAL "\","
+		"\"validations\":[{\"reason\":\"Forbidden\",\"message\":\"claim %s is getting "
+		"another volume from 'tripod volumes'\","
 		"\"expression\":\"request.resource.resource == 'pods' ? "
 		"object.metadata.name == '%s' || !has(dyn(object).spec.volumes) || "
 		"!dyn(object).spec.volumes.exists(v, has(v.persistentVolumeClaim) && "
@@ -105,7 +107,7 @@ struct err *users_block(const struct claim_call *c, const struct value *claim)
 	do {
 		scoped_err struct err *e = object_request(c, "POST", trial, claim, NULL);
 
-		if (e != NULL && strstr(e->message, REFUSAL) != NULL)
+		if (e != NULL && refusal_names_policy(e->message, name))
 			return NULL;
 	} while (wait_again(&w));
 	return err_new(ERR_TIMEOUT, "pods cannot be kept from the claim: is the admission plugin "

@@ -143,7 +143,7 @@ static void plan_creates(struct daemons *d)
 		op->on_success = (struct plan_op_event){ d->about, EVENT_NORMAL, "SuccessfulCreate",
 							 arena_printf(a, "Created pod: %s", name) };
 		op->on_failure = (struct plan_op_event){ d->about, EVENT_WARNING, "FailedCreate",
-							 "Error creating: %s", PLAN_TERMINATING };
+							 "Error creating: %s" };
 	}
 	plan_group_end(d->rc->plan);
 }

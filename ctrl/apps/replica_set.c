@@ -53,7 +53,7 @@ static void create_pods(struct replicas *r, size_t count)
 			(struct plan_op_event){ r->about, EVENT_NORMAL, "SuccessfulCreate",
 						arena_printf(rc->arena, "Created pod: %s", name) };
 		op->on_failure = (struct plan_op_event){ r->about, EVENT_WARNING, "FailedCreate",
-							 "Error creating: %s", PLAN_TERMINATING };
+							 "Error creating: %s" };
 	}
 	plan_group_end(rc->plan);
 }

@@ -12,6 +12,7 @@
  * in Kubernetes: then the current size counts as the first recommendation.
  */
 #include "base/array.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "ctrl/autoscaling/autoscaling.h"
 #include "ctrl/autoscaling/autoscaling_selectors.h"
@@ -21,10 +22,10 @@
 #include "ctrl/core/owner_refs.h"
 #include "ctrl/scales.h"
 
-#define SCALE    "scale"
-#define RESCALE  "rescale"
-#define METRICS  "metrics"
-#define MODIFIED "the object has been modified" /* Part of the message of a conflict. */
+#define SCALE   "scale"
+#define RESCALE "rescale"
+#define METRICS "metrics"
+
 /* From so many autoscalers in a namespace on, they share one list of its metrics. For fewer, the API
  * server selects their pods with less work than it needs for the list. */
 #define AUTOSCALERS_SHARING 10
@@ -243,7 +244,7 @@ static void rescale_target(struct autoscaling *h, int64_t desired, const char *r
 		(struct plan_op_event){ h->about, EVENT_WARNING, "FailedRescale",
 					arena_printf(a, "New size: %lld; reason: %s; error: %%s",
 						     (long long)desired, reason),
-					MODIFIED };
+					CAUSE(ObjectModified)->name };
 	set_replicas(h, desired);
 	set_condition(h, "AbleToScale", "True", "SucceededRescale",
 		      arena_printf(a,
@@ -261,7 +262,7 @@ static void finish_rescale(struct autoscaling *h, const struct plan_op *op)
 		return;
 	}
 	autoscaling_unchanged(h->rc->history);
-	if (op->code == ERR_CONFLICT && strstr(op->message, MODIFIED) != NULL) {
+	if (op->cause == CAUSE(ObjectModified)) {
 		read_scale(h);
 		return;
 	}

@@ -365,7 +365,7 @@ static void create_job(struct cron_job *c, int64_t at)
 						 arena_printf(c->rc->arena, "Created job %s",
 							      op->target.name) };
 	op->on_failure = (struct plan_op_event){ c->about, EVENT_WARNING, "FailedCreate",
-						 "Error creating job: %s", PLAN_TERMINATING };
+						 "Error creating job: %s" };
 	c->rc->plan->rerun = true;
 }
 

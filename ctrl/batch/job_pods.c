@@ -112,7 +112,7 @@ static void create_pod(struct job *j, int64_t index)
 		(struct plan_op_event){ j->about, EVENT_NORMAL, "SuccessfulCreate",
 					arena_printf(a, "Created pod: %s", op->target.name) };
 	op->on_failure = (struct plan_op_event){ j->about, EVENT_WARNING, "FailedCreate",
-						 "Error creating: %s", PLAN_TERMINATING };
+						 "Error creating: %s" };
 	j->active++;
 }
 

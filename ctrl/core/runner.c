@@ -21,6 +21,7 @@
 #include "api/client/cache_row.h"
 #include "api/client/events_cause.h"
 #include "base/backoff.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "ctrl/core/shared_lists.h"
@@ -103,7 +104,9 @@ static void send_event(struct run *r, const struct plan_op_event *e, const struc
 {
 	const char *at, *text = e->message;
 
-	if (e->about == NULL || (e->unless != NULL && strstr(op->message, e->unless) != NULL))
+	/* A namespace that is being deleted takes no Events either. */
+	if (e->about == NULL || plan_failed_for_good(op) ||
+	    (e->unless != NULL && strcmp(cause_name(op->cause), e->unless) == 0))
 		return;
 	at = strstr(text, "%s");
 	if (at != NULL)

@@ -87,8 +87,7 @@ static const char *create_claim(struct claiming_pod *p, const char *entry,
 		    &claim)
 		->on_failure = (struct plan_op_event){
 		about, EVENT_WARNING, FAILED,
-		arena_printf(a, "PodResourceClaim %s: create ResourceClaim: %%s", entry),
-		PLAN_TERMINATING
+		arena_printf(a, "PodResourceClaim %s: create ResourceClaim: %%s", entry)
 	};
 	return name;
 }

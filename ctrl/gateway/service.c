@@ -93,8 +93,7 @@ void gateway_plan_object(struct gateway_run *r, const struct gateway *g, enum co
 										   KIND_GATEWAY),
 							 .type = EVENT_WARNING,
 							 .reason = "ServiceFailed",
-							 .message = "%s",
-							 .unless = PLAN_TERMINATING };
+							 .message = "%s" };
 }
 
 void gateway_plan_removal(struct gateway_run *r, const struct cache_row *row)

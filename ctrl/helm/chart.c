@@ -13,6 +13,7 @@
 #include "ctrl/conditions.h"
 #include "ctrl/core/owner_refs.h"
 #include "ctrl/helm/helm.h"
+#include "ctrl/status_adapter.h"
 
 #define FINALIZER    "tripod.io/helm-release"
 #define CLOCK_SKEW_S 2 /* Between masters. */
@@ -294,8 +295,7 @@ static void follow_job(struct chart *c)
 
 	if (job_is(c, "Complete")) {
 		/* Reported once, since this run deletes the Secret. */
-		if (value_is(value_get(end, "message"), HELM_REINSTALLED) &&
-		    helm_job_secret(c->rc) != NULL)
+		if (status_tells_of_reinstall(end) && helm_job_secret(c->rc) != NULL)
 			plan_event(c->rc->plan, owner_refs_about(c->a, c->row, KIND_HELM_CHART),
 				   EVENT_WARNING, "Reinstalled", HELM_REINSTALLED);
 		report_release(c,

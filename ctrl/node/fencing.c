@@ -34,9 +34,9 @@ struct fenced_node {
 };
 
 /* To avoid decoding the many objects that have nothing to do with fencing. */
-static bool mentions(struct bytes message, const char *text)
+static bool mentions(struct bytes encoded, const char *text)
 {
-	return message.len > 0 && memmem(message.data, message.len, text, strlen(text)) != NULL;
+	return encoded.len > 0 && memmem(encoded.data, encoded.len, text, strlen(text)) != NULL;
 }
 
 /* v1.Pod and v1.Node: metadata 1, spec 2. */

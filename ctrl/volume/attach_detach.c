@@ -383,9 +383,9 @@ static void enqueue_of_driver(struct enqueue *e, const struct cache_row *old,
 		return;
 	for (const struct cache_row *v = cache_first(e->kinds[KIND_PERSISTENT_VOLUME], &at);
 	     v != NULL; v = cache_next(&at)) {
-		struct bytes message = cache_message(v);
+		struct bytes encoded = cache_message(v);
 
-		if (memmem(message.data, message.len, name, strlen(name)) != NULL)
+		if (memmem(encoded.data, encoded.len, name, strlen(name)) != NULL)
 			enqueue_key(e, "", v->name);
 	}
 }

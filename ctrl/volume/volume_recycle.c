@@ -15,16 +15,17 @@
 #include "api/machinery/tripod/loss.h"
 #include "base/crc32c.h"
 #include "ctrl/pods.h"
+#include "ctrl/status_adapter.h"
 #include "ctrl/volume/provisioner.h"
 #include "ctrl/volume/volumes.h"
 
 #define NAMESPACE      "kube-system"
 #define RECYCLED_CLAIM "tripod.io/recycled-claim" /* Annotation of the pod: the claim's uid. */
 #define FAILED_REASON  "VolumeFailedRecycle"
-#define POD_HAS_FAILED "Recycle failed: " /* Begins the status message of such a volume. */
-#define POD_NAME_MAX   253
-#define RETRY_S        60
-#define IN_USE_MS      15000
+
+#define POD_NAME_MAX 253
+#define RETRY_S      60
+#define IN_USE_MS    15000
 /* The defaults of --pv-recycler-minimum-timeout-* and --pv-recycler-*increment*. */
 #define NFS_S       300
 #define HOST_PATH_S 60
@@ -283,7 +284,7 @@ static void retry_pod(const struct recycling *r, const struct cache_row *pod)
 	const char *why = value_cstr(a, value_path(cache_read(a, pod), "status.message"));
 	int64_t wait_s = pod->created_s + RETRY_S - reconcile_now_s(r->rc);
 
-	fail_volume(r, arena_printf(a, POD_HAS_FAILED "pod " NAMESPACE "/%s: %s", pod->name,
+	fail_volume(r, arena_printf(a, RECYCLER_FAILED_PREFIX "pod " NAMESPACE "/%s: %s", pod->name,
 				    why[0] != '\0' ? why : "see its log"));
 	if (wait_s > 0)
 		plan_again(r->rc->plan, (uint64_t)wait_s * 1000);
@@ -295,8 +296,7 @@ static void retry_pod(const struct recycling *r, const struct cache_row *pod)
 static bool has_failed_otherwise(const struct value *volume)
 {
 	return value_is(value_path(volume, "status.phase"), "Failed") &&
-	       !bytes_has_prefix(value_bytes(value_path(volume, "status.message")),
-				 BYTES_STR(POD_HAS_FAILED));
+	       !status_blames_recycler(value_get(volume, "status"));
 }
 
 void volume_recycle(struct reconcile *rc, const struct cache_row *row, struct value *volume)

@@ -4,6 +4,7 @@
 
 #include <unistd.h>
 
+#include "api/machinery/tripod/refusal_adapter.h"
 #include "base/address.h"
 
 /* ---- files of this machine ---- */
@@ -127,9 +128,7 @@ struct err *masters_open_rest(struct masters *m, struct request_target *ret)
 {
 	struct err *e = masters_open_api(m, ret);
 
-	/* Only Tripod refuses with a gRPC status, whose message names the method. */
-	if (e == NULL || e->code != ERR_FORBIDDEN ||
-	    strstr(e->message, "/tripod.v1.State/") == NULL)
+	if (e == NULL || !refusal_is_of_master(e))
 		return e;
 	err_free(e);
 	return masters_target(m, MASTERS_REST, m->server.host, ret);

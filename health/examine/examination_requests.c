@@ -6,6 +6,8 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/causes.h"
+#include "base/cause/cause.h"
 #include "base/os/system_clock.h"
 #include "daemon/client/terminal.h"
 #include "health/examine/examination.h"
@@ -53,7 +55,8 @@ static void take_trial(struct arena *a, const struct value *request, struct requ
 		err_free(job->error);
 		return;
 	}
-	(void)examination_take_error(a, job, &trial);
+	if (examination_take_error(a, job, &trial))
+		value_set_str(a, &trial, "callCause", cause_name(cause_of_call(&job->reply)));
 	value_append(a, value_need_list(a, facts, "trials"), trial);
 }
 

@@ -9,6 +9,7 @@
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_guards.h"
 #include "api/machinery/tripod/ingress_options.h"
+#include "health/ingress/events_adapter.h"
 #include "health/judge.h"
 
 /* For the paths of one Ingress, and again for its certificates. One mistake often repeats in all. */
@@ -407,18 +408,10 @@ static void judge_certificates(struct judge *j, const struct value *ingress)
 /* An issuer creates its Secret after the Ingress, and the event about the missing Secret stays. */
 static bool has_certificate_arrived(const struct judge *j, const struct value *event)
 {
-	static const char head[] = "the certificate in ";
-	const char *message = judge_text(j, event, "message"), *name, *end;
+	const struct bytes name = ingress_event_missing_secret(judge_text(j, event, "message"));
 
-	if (!bytes_has_prefix(BYTES_STR(message), BYTES_STR(head)))
-		return false;
-	name = message + strlen(head);
-	end = strstr(name, " is not used: it does not exist");
-	if (end == NULL)
-		return false;
-	return value_get(value_get_key(value_get(j->facts, "secrets"),
-				       BYTES(name, (size_t)(end - name))),
-			 "certificate") != NULL;
+	return value_get(value_get_key(value_get(j->facts, "secrets"), name), "certificate") !=
+	       NULL;
 }
 
 static void judge_ingress(struct judge *j, const struct value *ingress, struct value *owners)

@@ -4,6 +4,8 @@
  * which wait for those. A webhook is known to fail by its Service, by a dry run, or by a call that a
  * master has made for somebody else. [fields: unchecked]
  */
+#include "api/machinery/tripod/refusal_adapter.h"
+#include "base/cause/cause.h"
 #include "health/judge.h"
 
 #define FAILED_CALL_MS (INT64_C(10) * 60000)
@@ -42,41 +44,55 @@ static const char *explain_backend(struct judge *j, const struct value *referenc
 
 /* ---- admission ---- */
 
-/* The error of the last call; NULL: none is known. */
-static const char *find_failed_call(const struct judge *j, const char *name)
+struct failed_call {
+	const char *error; /* NULL: none is known. */
+	const struct cause *cause;
+};
+
+static struct failed_call read_trial(const struct judge *j, const struct value *trial)
 {
-	const char *words = arena_printf(j->a, "failed calling webhook \"%s\"", name);
+	return (struct failed_call){ judge_text(j, trial, "error"),
+				     cause_find(value_get_bytes(trial, "callCause")) };
+}
+
+static struct failed_call find_failed_call(const struct judge *j, const char *name)
+{
 	const struct value *newest = NULL;
 
 	VALUE_FOR(trial, value_get(j->facts, "trials"))
-		if (strstr(judge_text(j, trial, "error"), words) != NULL ||
+		if (refusal_names_failed_webhook(judge_text(j, trial, "error"), name) ||
 		    (value_is(value_get(trial, "webhook"), name) &&
 		     value_is(value_get(trial, "code"), "TIMEOUT")))
-			return judge_text(j, trial, "error");
+			return read_trial(j, trial);
 	VALUE_FOR(m, value_path(j->facts, "status.members"))
 		VALUE_FOR(call, value_get(m, "webhookCalls"))
 			if (value_is(value_get(call, "who"), name) &&
 			    (newest == NULL ||
 			     judge_number(call, "agoMs") < judge_number(newest, "agoMs")))
-				newest = call;
+				newest = call.error;
 	if (judge_number(newest, "count") == 0 || judge_number(newest, "agoMs") > FAILED_CALL_MS)
-		return NULL;
-	return judge_text(j, newest, "what");
+		return (struct failed_call){ 0 };
+	return (struct failed_call){ judge_text(j, newest, "what"),
+				     cause_find(value_get_bytes(newest, "cause")) };
 }
 
-/* The names in the message may have any of the words that are looked for. */
-static struct explanation explain_call(const char *message)
+static struct explanation explain_call(const struct cause *cause)
 {
-	const char *last = NULL;
+	struct explanation why = judge_explain_cause(cause);
 
-	for (const char *at = message; (at = strstr(at, "\": ")) != NULL; at++)
-		last = at;
-	return explain_message(MESSAGE_OF_WEBHOOK, last != NULL ? last : message);
+	if (cause == CAUSE(TLSUnknownCA))
+		why.advice = "correct the caBundle";
+	else if (cause == CAUSE(TLSNameMismatch))
+		why.advice = "issue it for SERVICE.NAMESPACE.svc, or the host of the URL";
+	else if (cause == CAUSE(ConnectionUnanswered))
+		why.advice = "check its server, and NetworkPolicies and firewalls before it";
+	return why;
 }
 
 static void judge_webhook(struct judge *j, const struct value *hook)
 {
-	const char *name = judge_text(j, hook, "name"), *call = find_failed_call(j, name);
+	const char *name = judge_text(j, hook, "name");
+	const struct failed_call call = find_failed_call(j, name);
 	const char *backend = explain_backend(j, value_path(hook, "clientConfig.service"));
 	const bool is_optional = value_is(value_get(hook, "failurePolicy"), "Ignore");
 	struct finding f = { CHECK_WebhookDown,
@@ -86,13 +102,13 @@ static void judge_webhook(struct judge *j, const struct value *hook)
 			     "repair its server or caBundle",
 			     .cause = backend };
 
-	if (backend == NULL && call == NULL)
+	if (backend == NULL && call.error == NULL)
 		return;
 	if (backend == NULL) {
 		f.text = "it cannot be called";
 		f.detail = call;
 		f.cause = name;
-		f = judge_because(j, f, explain_call(call));
+		f = judge_because(j, f, explain_call(call.cause));
 	}
 	f.text = arena_printf(j->a, "%s, so the requests that it matches are %s", f.text,
 			      is_optional ? "not checked" : "refused");
@@ -119,19 +135,20 @@ static void judge_admission(struct judge *j)
 
 /* ---- further APIs ---- */
 
-static const char *find_failed_conversion(const struct judge *j, const char *name)
+static struct failed_call find_failed_conversion(const struct judge *j, const char *name)
 {
 	VALUE_FOR(trial, value_get(j->facts, "trials"))
 		if (value_is(value_get(trial, "definition"), name) &&
-		    (strstr(judge_text(j, trial, "error"), "conversion") != NULL ||
+		    (cause_find(value_get_bytes(trial, "cause")) == CAUSE(ConversionFailed) ||
 		     value_is(value_get(trial, "code"), "TIMEOUT")))
-			return judge_text(j, trial, "error");
-	return NULL;
+			return read_trial(j, trial);
+	return (struct failed_call){ 0 };
 }
 
 static void judge_conversion(struct judge *j, const struct value *crd)
 {
-	const char *name = metadata_name(j->a, crd), *call = find_failed_conversion(j, name);
+	const char *name = metadata_name(j->a, crd);
+	const struct failed_call call = find_failed_conversion(j, name);
 	const char *backend =
 		explain_backend(j, value_path(crd, "spec.conversion.webhook.clientConfig.service"));
 	struct finding f = { CHECK_ConversionDown,
@@ -139,13 +156,13 @@ static void judge_conversion(struct judge *j, const struct value *crd)
 			     name,
 			     "the conversion webhook of this definition cannot be called",
 			     "repair its server or caBundle",
-			     call };
+			     call.error };
 
 	if (backend != NULL)
 		f = judge_because(j, f,
 				  (struct explanation){ backend, "repair or install its server" });
-	else if (call != NULL)
-		f = judge_because(j, f, explain_call(call));
+	else if (call.error != NULL)
+		f = judge_because(j, f, explain_call(call.cause));
 	else
 		return;
 	f.text = arena_printf(j->a, "%s, so its objects cannot be read in all versions", f.text);

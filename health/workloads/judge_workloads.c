@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: findings about controllers, Jobs, autoscalers and disruption budgets. [fields: unchecked] */
+#include "api/machinery/tripod/causes.h"
+#include "api/machinery/tripod/refusal_adapter.h"
+#include "base/cause/cause.h"
 #include "health/judge.h"
+#include "health/workloads/conditions_adapter.h"
 
 static void report_object(struct judge *j, const char *resource, const struct value *object,
 			  struct finding f)
@@ -22,20 +26,18 @@ static const struct {
 	{ "jobs", "spec.parallelism", "status.active" },
 };
 
+/* `failure` is an Event, or a condition, which has no field for a cause. */
 static void report_refusal(struct judge *j, const char *resource, const struct value *object,
-			   const char *message)
+			   const struct value *failure)
 {
-	const struct explanation why = explain_message(MESSAGE_OF_CREATION, message);
-	struct finding f = { CHECK_PodsRefused, .text = why.text, .advice = why.advice,
+	const char *message = judge_text(j, failure, "message");
+	const struct cause *cause = cause_of_event(failure) ?: refusal_find_cause(message);
+	struct finding f = { CHECK_PodsRefused, .text = "the API refuses its pods",
+			     .advice = "change the pod template, or what refuses it",
 			     .detail = message, .cause = metadata_namespace(j->a, object) };
 
-	if (why.text == NULL) {
-		f.text = "the API refuses its pods";
-		f.advice = "change the pod template, or what refuses it";
-	}
-	f.is_effect =
-		judge_has_error(j, "webhook") && strstr(message, "failed calling webhook") != NULL;
-	report_object(j, resource, object, f);
+	f.is_effect = cause == CAUSE(WebhookFailed) && judge_has_error(j, "webhook");
+	report_object(j, resource, object, judge_because(j, f, judge_explain_cause(cause)));
 }
 
 /* For one that has too few pods. */
@@ -51,7 +53,7 @@ static void judge_controller(struct judge *j, const char *resource, const struct
 		      "the rollout is paused", "run 'kubectl rollout resume'");
 	if (value_is(value_get(failure, "reason"), "FailedCreate") &&
 	    value_get(status, "completionTime") == NULL)
-		report_refusal(j, resource, object, judge_text(j, failure, "message"));
+		report_refusal(j, resource, object, failure);
 }
 
 /* Charts and operators bring DaemonSets for platforms and devices that a cluster need not have. */
@@ -211,6 +213,7 @@ static void judge_cron_job(struct judge *j, const struct value *cron)
 		f.text = "the CronJob could not start its last run";
 		f.advice = "remove the cause";
 		f.detail = judge_text(j, event, "message");
+		f = judge_because(j, f, judge_explain_cause(cause_of_event(event)));
 	} else {
 		return;
 	}
@@ -249,7 +252,8 @@ static void judge_autoscaler(struct judge *j, const struct value *hpa)
 		f.text = "the autoscaler gets no metrics";
 		f.advice = "give the pods requests, or repair the source of the metric";
 		f.detail = judge_text(j, active, "message");
-		f = judge_because(j, f, explain_message(MESSAGE_OF_AUTOSCALER, f.detail));
+		f = judge_because(j, f,
+				  judge_explain_cause(conditions_read_autoscaler(j->a, active)));
 	} else if (value_is(value_get(limited, "reason"), "TooManyReplicas") &&
 		   judge_is_old(j, limited, "lastTransitionTime") &&
 		   judge_number(hpa, "spec.minReplicas") < judge_number(hpa, "spec.maxReplicas")) {

@@ -5,7 +5,7 @@
  *   scan.c (io)      directory -> files with their objects
  *   read.c (step)    text -> objects
  *   record.c (step)  what a file has created, as a ConfigMap
- *   refusal.c (step) an error of the API -> its cause, or an object to try instead
+ *   refusal_adapter.c (step) an error of the API -> its cause, or an object to try instead
  *   next.c (step)    files, records and results -> the next API call
  *
  * master/control/control_manifests.c connects them.

@@ -5,7 +5,7 @@
  */
 #include "api/machinery/tripod/acme.h"
 #include "tests/fuzz/fuzz.h"
-#include "workers/acme/lego_text.h"
+#include "workers/acme/lego_adapter.h"
 
 static void read_settings(struct arena *a, struct bytes in)
 {

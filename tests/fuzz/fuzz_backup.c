@@ -13,7 +13,7 @@
 #include "store/database/timeline_chunk.h"
 #include "tests/fuzz/fuzz.h"
 #include "workers/diagnosis/allowed.h"
-#include "workers/volume_task/restic_text.h"
+#include "workers/volume_task/restic_adapter.h"
 
 #define SECRET BYTES_STR("a secret of the fuzz driver")
 

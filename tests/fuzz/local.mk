@@ -57,12 +57,12 @@ fuzz-programs: $(filter all check-programs,$(MAKECMDGOALS))
 print-fuzz-programs:
 	@echo $(fuzz_programs)
 fuzz_sources = tests/fuzz/fuzz.h tests/fuzz/fuzz_parts.h tests/fuzz/fuzz_types.h tests/fuzz/replay.c
-tests_fuzz_fuzz_acme_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_acme.c workers/acme/lego_text.c
+tests_fuzz_fuzz_acme_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_acme.c workers/acme/lego_adapter.c
 tests_fuzz_fuzz_acme_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_acme_LDADD = api/machinery/libmachinery.a proto/libk8s.a $(MACHINERY_LIBS)
 tests_fuzz_fuzz_backup_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_backup_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_backup.c master/backup/catalog.c \
-	store/database/timeline_chunk.c workers/volume_task/restic_text.c workers/diagnosis/allowed_log.c \
+	store/database/timeline_chunk.c workers/volume_task/restic_adapter.c workers/diagnosis/allowed_log.c \
 	master/backup/cipher.c master/backup/key.c master/backup/records.c master/backup/s3_text.c
 tests_fuzz_fuzz_backup_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_backup_LDADD = api/machinery/libmachinery.a proto/libk8s.a proto/libproto.a $(MACHINERY_LIBS) \

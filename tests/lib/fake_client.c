@@ -13,6 +13,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/patch/patch.h"
 #include "api/machinery/timestamp.h"
+#include "base/cause/cause.h"
 
 struct fake_object {
 	struct blob *blob;
@@ -174,7 +175,14 @@ struct reply {
 	const struct fake_object *object;
 	struct blob *body; /* Instead of the object's, with one reference; NULL. */
 	int64_t revision;
+	const struct cause *cause;
 };
+
+static struct reply refuse_because(const struct cause *cause, enum err_code code,
+				   const char *message)
+{
+	return (struct reply){ .code = code, .message = message, .cause = cause };
+}
 
 static struct reply refuse(enum err_code code, const char *message)
 {
@@ -235,7 +243,8 @@ static struct reply write_over(struct fake_client *c, struct arena *a, struct fa
 		      value_bytes(value_path(old, "metadata.uid"))))
 		return refuse(ERR_CONFLICT, "Precondition failed: UID in precondition");
 	if (!value_empty(revision) && strtoll(value_cstr(a, revision), NULL, 10) != o->revision)
-		return refuse(ERR_CONFLICT, "the object has been modified");
+		return refuse_because(CAUSE(ObjectModified), ERR_CONFLICT,
+				      "the object has been modified");
 	replace_member(a, v, old, status ? "spec" : "status");
 	if (!status && !value_equal(a, value_get(v, "spec"), value_get(old, "spec")))
 		generation++;
@@ -543,13 +552,13 @@ static void answer_call(struct fake_client *c, struct client_call *call)
 
 	arena_init(&a, 0);
 	if (fault != NULL && fault->kind == FAKE_REFUSE)
-		r = refuse(fault->code, fault->message);
+		r = refuse_because(fault->cause, fault->code, fault->message);
 	else if (fault == NULL || fault->kind == FAKE_LOSE)
 		r = serve(c, &a, call);
 	if (fault != NULL && fault->kind != FAKE_REFUSE)
 		e = err_new(ERR_TIMEOUT, "no answer");
 	else if (r.code != ERR_OK)
-		e = err_new(r.code, "%s", r.message);
+		e = err_because(r.cause, err_new(r.code, "%s", r.message));
 	write_transcript(c, call, e == NULL ? "" : err_code_name(e->code));
 	if (e != NULL) {
 		blob_unref(r.body);

@@ -28,6 +28,7 @@ struct fake_fault {
 	enum err_code code;
 	const char *message;
 	int skip, times; /* `skip` calls succeed first; then `times` fail. */
+	const struct cause *cause;
 };
 
 struct fake_client {

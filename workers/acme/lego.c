@@ -15,7 +15,7 @@
 #include "base/os/program.h"
 #include "base/url.h"
 #include "net/tls/pki_verify.h"
-#include "workers/acme/lego_text.h"
+#include "workers/acme/lego_adapter.h"
 #include "workers/acme/worker.h"
 
 #define DATA            "/tmp/lego"

@@ -107,7 +107,7 @@ static struct err *run_command(struct job *j, struct program p)
 	if (status == 0)
 		return NULL;
 	return err_new(ERR_IO, "helm %s ended with status %d: %s", argv[1], status,
-		       strstr(j->output, "Error: ") ?: j->output);
+		       helm_error_find(j->output));
 }
 
 /* Without warnings in the output. */
@@ -196,7 +196,7 @@ static struct err *choose_action(struct job *j, enum helm_action *ret)
 	begin_command(j, WORDS("history", j->name, "--output=json"));
 	e = run_command(j, (struct program){ 0 });
 	*ret = HELM_UPGRADE;
-	if (e != NULL && strstr(e->message, "release: not found") != NULL) {
+	if (e != NULL && helm_error_is_no_release(e->message)) {
 		err_free(e);
 		return NULL;
 	}

@@ -23,6 +23,9 @@ struct err *helm_action_choose(struct bytes history, const char *policy,
 			       enum helm_action *ret) MUST_CHECK;
 /* Does helm's error say that an object can be changed only by creating it again? */
 bool helm_error_is_immutable(const char *message);
+bool helm_error_is_no_release(const char *message);
+/* Skips what helm has printed before its error. */
+const char *helm_error_find(const char *output);
 /* Might deleting the objects of a release lose data? Also true if its manifest cannot be read. */
 bool helm_manifest_holds_data(struct bytes manifest);
 

@@ -34,19 +34,6 @@ struct err *helm_action_choose(struct bytes history, const char *policy, enum he
 	return NULL;
 }
 
-bool helm_error_is_immutable(const char *message)
-{
-	static const char *const texts[] = { "field is immutable", "may not change once set",
-					     "cannot change roleRef",
-					     "updates to statefulset spec" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-		if (strstr(message, texts[i]) != NULL)
-			return true;
-	}
-	return false;
-}
-
 static bool mounts_claim(const struct value *object)
 {
 	static const char *const paths[] = { "spec.volumes", "spec.template.spec.volumes",

@@ -4,7 +4,7 @@
 #define WORKERS_VOLUME_TASK_RESTIC_H
 
 #include "master/backup/s3.h"
-#include "workers/volume_task/restic_text.h"
+#include "workers/volume_task/restic_adapter.h"
 #include "workers/volume_task/task.h"
 
 /* ---- restic.c ---- */

@@ -445,7 +445,7 @@ static void fail_by_error(struct checker *c, const struct structural *s,
 	struct arena *a = &c->scratch;
 	const char *name = name_of(a, r);
 
-	if (strncmp(error, "no such overload", 16) == 0) {
+	if (strcmp(error, cel_no_overload().text) == 0) {
 		add_type_error(
 			c, s, at,
 			arena_printf(
@@ -453,7 +453,7 @@ static void fail_by_error(struct checker *c, const struct structural *s,
 				"'%s': call arguments did not match a supported operator, function "
 				"or macro signature for rule: %s",
 				error, name));
-	} else if (strncmp(error, "operation cancelled", 19) == 0) {
+	} else if (strcmp(error, cel_out_of_budget().text) == 0) {
 		add_type_error(
 			c, s, at,
 			arena_printf(

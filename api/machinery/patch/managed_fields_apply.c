@@ -19,6 +19,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_rules.h"
 #include "api/machinery/status.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define LAST_APPLIED         "kubectl.kubernetes.io/last-applied-configuration"
@@ -327,10 +328,12 @@ struct err *managed_fields_check(struct arena *a, struct type t, const struct va
 			       (int)LIMIT_PATCH_LIST_ITEMS);
 	if (problem == NULL)
 		return NULL;
-	return status_new(ERR_INTERNAL, 500, "", 0,
-			  "failed to create typed patch object (%s/%s; %s/%s, Kind=%s): %s",
-			  value_get_cstr(a, meta, "namespace"), value_get_cstr(a, meta, "name"),
-			  type_group(t), type_version(t), type_name(t), problem);
+	return err_because(
+		CAUSE(SchemaMismatch),
+		status_new(ERR_INTERNAL, 500, "", 0,
+			   "failed to create typed patch object (%s/%s; %s/%s, Kind=%s): %s",
+			   value_get_cstr(a, meta, "namespace"), value_get_cstr(a, meta, "name"),
+			   type_group(t), type_version(t), type_name(t), problem));
 }
 
 /* An untracked object: its existing fields get a manager of their own. */

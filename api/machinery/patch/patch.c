@@ -8,6 +8,7 @@
 #include "api/machinery/go_print.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/patch/patch.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 static struct err *parse_json(struct arena *a, struct bytes patch, struct value *ret)
@@ -353,8 +354,9 @@ static struct err *test_value(struct arena *a, struct value *document, const str
 	if (v == NULL && nothing)
 		return NULL;
 	if (v == NULL || !value_equal(a, v, want))
-		return err_new(ERR_INVALID, "testing value %.*s failed: test failed",
-			       BYTES_ARGS(p->text));
+		return err_because(CAUSE(PatchTestFailed),
+				   err_new(ERR_INVALID, "testing value %.*s failed: test failed",
+					   BYTES_ARGS(p->text)));
 	return NULL;
 }
 

@@ -2,10 +2,13 @@
 /* step: causes in objects of the API. */
 #include "api/machinery/tripod/causes.h"
 
+#include "api/machinery/status.h"
+#include "api/machinery/tripod/refusal_adapter.h"
 #include "base/cause/cause.h"
 
-/* Kubernetes' clients look for the types of causes that they know, and none has this one. */
-#define CAUSE_TYPE "TripodCause"
+/* Kubernetes' clients look for the types of causes that they know, and ignore these. */
+#define CAUSE_TYPE      "TripodCause"
+#define CALL_CAUSE_TYPE "TripodWebhookCause"
 
 /* For these, kubectl prints all of details.causes in place of the message. */
 static bool is_invalid(const struct value *status)
@@ -18,7 +21,7 @@ void cause_add_to_status(struct arena *a, struct value *status, const struct cau
 {
 	struct value entry = value_object();
 
-	if (cause == NULL || is_invalid(status) || cause_of_status(status) == cause)
+	if (cause == NULL || is_invalid(status))
 		return;
 	value_set_str(a, &entry, "reason", CAUSE_TYPE);
 	value_set_str(a, &entry, "message", cause->name);
@@ -26,21 +29,38 @@ void cause_add_to_status(struct arena *a, struct value *status, const struct cau
 		     entry);
 }
 
-/* From the end, since earlier entries may be those of a webhook. */
+struct err *cause_add_of_call(struct err *e, const struct cause *cause)
+{
+	return cause != NULL ? status_add_cause(e, CALL_CAUSE_TYPE, cause->name, "") : e;
+}
+
+/* The last one, since earlier entries may be those of a webhook. */
+static const struct value *find_entry(const struct value *status, const char *type)
+{
+	const struct value *found = NULL;
+
+	VALUE_FOR(entry, value_path(status, "details.causes"))
+		if (value_is(value_get(entry, "reason"), type))
+			found = entry;
+	return found;
+}
+
 const struct cause *cause_of_status(const struct value *status)
 {
-	const struct value *entries = value_path(status, "details.causes");
+	const struct value *entry = find_entry(status, CAUSE_TYPE);
+	scoped_arena a = { 0 };
 
-	for (size_t i = value_count(entries); i > 0; i--) {
-		const struct value *entry = value_at(entries, i - 1);
+	if (entry != NULL)
+		return cause_find(value_get_bytes(entry, "message"));
+	/* Kubernetes has a type of its own for this cause. */
+	if (find_entry(status, "NamespaceTerminating") != NULL)
+		return CAUSE(NamespaceTerminating);
+	return refusal_find_cause(value_get_cstr(&a, status, "message"));
+}
 
-		if (value_is(value_get(entry, "reason"), CAUSE_TYPE))
-			return cause_find(value_bytes(value_get(entry, "message")));
-		/* Kubernetes has a type of its own for this cause. */
-		if (value_is(value_get(entry, "reason"), "NamespaceTerminating"))
-			return CAUSE(NamespaceTerminating);
-	}
-	return NULL;
+const struct cause *cause_of_call(const struct value *status)
+{
+	return cause_find(value_get_bytes(find_entry(status, CALL_CAUSE_TYPE), "message"));
 }
 
 const struct cause *cause_of_event(const struct value *event)

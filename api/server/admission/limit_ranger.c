@@ -10,6 +10,7 @@
 #include "api/server/strategy/core/pod_resources.h"
 #include "api/server/strategy/resource_rules.h"
 #include "base/array.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define ANNOTATION "kubernetes.io/limit-ranger"
@@ -320,5 +321,7 @@ struct err *limit_ranger_validate(struct admission *ad)
 	for (size_t i = 0; i < run.problem_count; i++)
 		buf_printf(&text, "%s%s", i > 0 ? ", " : "", run.problems[i]);
 	buf_add_byte(&text, 0);
-	return admission_forbid(ad, run.problem_count > 1 ? "[%s]" : "%s", (const char *)text.data);
+	return err_because(CAUSE(LimitRangeViolated),
+			   admission_forbid(ad, run.problem_count > 1 ? "[%s]" : "%s",
+					    (const char *)text.data));
 }

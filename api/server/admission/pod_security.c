@@ -11,6 +11,7 @@
 #include "api/server/admission/pod_security_checks.h"
 #include "api/server/audit/record.h"
 #include "api/server/strategy/rules.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define PREFIX            "pod-security.kubernetes.io/"
@@ -392,7 +393,8 @@ static struct err *check_pods(struct admission *ad, const struct value *holder, 
 			       arena_printf(r->a, "would violate %s", found));
 	found = is_pod ? find_violations(r->a, &policies[ENFORCE], holder) : NULL;
 	if (found != NULL)
-		return admission_forbid(ad, "violates %s", found);
+		return err_because(CAUSE(PodSecurityViolated),
+				   admission_forbid(ad, "violates %s", found));
 	if (is_pod && strcmp(policies[WARN].text, policies[ENFORCE].text) == 0)
 		return NULL;
 	found = find_violations(r->a, &policies[WARN], holder);

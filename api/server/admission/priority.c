@@ -6,6 +6,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
+#include "base/cause/cause.h"
 
 struct chosen {
 	const char *name;
@@ -50,7 +51,9 @@ static struct err *find_class(struct admission *ad, const char *name, struct cho
 		return admission_each(ad, KEYS_PRIORITY_CLASSES, visit_class, &search);
 	TRY(admission_lookup(ad, &priority_class, KEYS_PRIORITY_CLASSES "%s", name));
 	if (priority_class.type == VALUE_NULL)
-		return admission_forbid(ad, "no PriorityClass with name %s was found", name);
+		return err_because(
+			CAUSE(PriorityClassMissing),
+			admission_forbid(ad, "no PriorityClass with name %s was found", name));
 	select_class(ad, c, &priority_class);
 	return NULL;
 }

@@ -16,6 +16,7 @@
 #include "api/server/admission/quota_usage.h"
 #include "api/server/state/stored_objects.h"
 #include "api/server/strategy/resource_rules.h"
+#include "base/cause/cause.h"
 
 struct quota_run {
 	struct admission *ad;
@@ -25,6 +26,7 @@ struct quota_run {
 	bool measured;
 	const struct amounts *delta; /* The usage that the write adds to the current quota. */
 	const char *refusal;         /* NULL: none. */
+	const struct cause *cause;
 	struct err *err;
 };
 
@@ -317,10 +319,12 @@ static void charge_resource(struct quota_run *run, struct value *quota, const ch
 		}
 		value_set_key(a, used, key, value_str(arena_quantity_text(a, &after)));
 	}
-	if (requested.len > 0)
-		run->refusal = arena_printf(
-			a, "exceeded quota: %s, requested: %.*s, used: %.*s, limited: %.*s", name,
-			BYTES_ARGS(requested), BYTES_ARGS(had), BYTES_ARGS(most));
+	if (requested.len == 0)
+		return;
+	run->cause = CAUSE(QuotaExceeded);
+	run->refusal =
+		arena_printf(a, "exceeded quota: %s, requested: %.*s, used: %.*s, limited: %.*s",
+			     name, BYTES_ARGS(requested), BYTES_ARGS(had), BYTES_ARGS(most));
 }
 
 static bool visit_quota(void *data, const char *key, int64_t revision, struct value *quota)
@@ -342,6 +346,7 @@ static bool visit_quota(void *data, const char *key, int64_t revision, struct va
 	if (strcmp(r->at.resource, "pods") == 0 && r->at.group[0] == '\0')
 		missing = quota_missing(r->a, value_get(spec, "hard"), &r->object);
 	if (missing != NULL) {
+		run->cause = CAUSE(QuotaNeedsResources);
 		run->refusal =
 			arena_printf(r->a, "failed quota: %s: must specify %s", name, missing);
 		return false;
@@ -412,5 +417,7 @@ struct err *resource_quota_validate(struct admission *ad)
 		visit_quota, &run));
 	if (run.err != NULL)
 		return run.err;
-	return run.refusal == NULL ? NULL : admission_forbid(ad, "%s", run.refusal);
+	if (run.refusal == NULL)
+		return NULL;
+	return err_because(run.cause, admission_forbid(ad, "%s", run.refusal));
 }

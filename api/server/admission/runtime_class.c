@@ -5,6 +5,7 @@
  */
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
+#include "base/cause/cause.h"
 
 static bool is_pod_with_class(const struct admission *ad)
 {
@@ -20,7 +21,9 @@ static struct err *find_class(struct admission *ad, struct value *ret)
 	TRY(admission_lookup(ad, ret, KEYS_RUNTIME_CLASSES "%s", name));
 	if (ret->type != VALUE_NULL)
 		return NULL;
-	return admission_forbid(ad, "pod rejected: RuntimeClass \"%s\" not found", name);
+	return err_because(
+		CAUSE(RuntimeClassMissing),
+		admission_forbid(ad, "pod rejected: RuntimeClass \"%s\" not found", name));
 }
 
 static struct err *merge_selector(struct admission *ad, struct value *spec,

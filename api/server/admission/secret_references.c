@@ -7,6 +7,7 @@
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_rules.h"
+#include "base/cause/cause.h"
 
 #define NOT_REFERENCED "is not allowed because service account %s does not reference that"
 
@@ -177,9 +178,12 @@ struct err *service_account_find(struct admission *ad, const char *name, struct 
 	if (strcmp(name, "default") == 0)
 		ad->r->awaited_key =
 			arena_printf(ad->r->a, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name);
-	return admission_forbid(
-		ad, "error looking up service account %s/%s: serviceaccount \"%s\" not found", ns,
-		name, name);
+	return err_because(
+		CAUSE(ServiceAccountMissing),
+		admission_forbid(
+			ad,
+			"error looking up service account %s/%s: serviceaccount \"%s\" not found",
+			ns, name, name));
 }
 
 static bool adds_ephemeral_containers(const struct admission *ad)

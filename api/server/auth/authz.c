@@ -95,7 +95,7 @@ enum decision api_authorize(struct api_server *s, const struct user *u, const st
 static struct err *note_denial(const struct api_request *r, struct err *e)
 {
 	if (r->impersonator.name == NULL && user_in_group(&r->user, "system:serviceaccounts"))
-		refusal_note(REFUSAL_OF_ACCOUNT, r->user.name, e->message, loop_now_ms(r->loop));
+		refusal_note(REFUSAL_OF_ACCOUNT, r->user.name, e, loop_now_ms(r->loop));
 	return e;
 }
 

@@ -9,6 +9,7 @@
 #include "api/server/admission.h"
 #include "api/server/policy/policy.h"
 #include "api/server/webhook/conversion.h"
+#include "base/cause/cause.h"
 
 struct mutating {
 	struct admission *ad;
@@ -29,12 +30,8 @@ static struct err *patched_by_json(struct api_request *r, struct type t, const s
 	TRY(codec_json_form(r->a, t, &json));
 	e = patch_json(r->a, &json, patch);
 	if (e != NULL) {
-		size_t len = strlen(e->message);
-		static const char failed[] = "test failed";
-
 		/* A JSON patch whose test operation fails has no effect. */
-		shown = len >= strlen(failed) &&
-					strcmp(e->message + len - strlen(failed), failed) == 0
+		shown = e->cause == CAUSE(PatchTestFailed)
 				? NULL
 				: err_new(ERR_INVALID, "JSON Patch: %s", e->message);
 		err_free(e);
@@ -91,7 +88,7 @@ static void record_error(struct mutating *m, const struct policy_binding *b, con
 		m->refusal = status_set_details(
 			status_new(ERR_FORBIDDEN, 403, reason, 0, "%s", text), r->at.group,
 			r->at.resource, metadata_name(r->a, &r->object), "");
-	m->refusal = status_add_cause(m->refusal, "", text, "");
+	m->refusal = err_because(CAUSE(PolicyDenied), status_add_cause(m->refusal, "", text, ""));
 }
 
 /* Expressions see the result of previous mutations. */

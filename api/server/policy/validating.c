@@ -12,6 +12,7 @@
 #include "api/server/admission.h"
 #include "api/server/audit/record.h"
 #include "api/server/policy/policy.h"
+#include "base/cause/cause.h"
 #include "base/log.h"
 
 /* ---- decisions ---- */
@@ -148,7 +149,7 @@ static struct err *reject_request(struct admission *ad, const struct verdict *v)
 	err_free(forbidden);
 	e = status_set_details(e, ad->r->at.group, ad->r->at.resource,
 			       metadata_name(ad->r->a, &ad->r->object), "");
-	return status_add_cause(e, "", text, "");
+	return err_because(CAUSE(PolicyDenied), status_add_cause(e, "", text, ""));
 }
 
 struct err *validating_policies_validate(struct admission *ad)

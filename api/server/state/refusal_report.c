@@ -9,10 +9,13 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "base/cause/cause.h"
+
 #define PAUSE_MS 120000
 
 struct refusal {
 	char who[344], what[512]; /* A service account's user name has up to 339 bytes. */
+	const struct cause *cause;
 	int64_t count;
 	uint64_t first_ms, last_ms;
 };
@@ -34,7 +37,7 @@ static struct refusal *find_row(struct refusal *table, const char *who)
 	return oldest;
 }
 
-void refusal_note(enum refusal_kind kind, const char *who, const char *what, uint64_t now_ms)
+void refusal_note(enum refusal_kind kind, const char *who, const struct err *what, uint64_t now_ms)
 {
 	struct refusal *r;
 
@@ -45,7 +48,8 @@ void refusal_note(enum refusal_kind kind, const char *who, const char *what, uin
 	if (strcmp(r->who, who) != 0 || r->count == 0 || now_ms > r->last_ms + PAUSE_MS)
 		*r = (struct refusal){ .first_ms = now_ms };
 	snprintf(r->who, sizeof(r->who), "%s", who);
-	snprintf(r->what, sizeof(r->what), "%s", what);
+	snprintf(r->what, sizeof(r->what), "%s", what->message);
+	r->cause = what->cause;
 	r->count++;
 	r->last_ms = max(r->last_ms, now_ms); /* Each loop has its own reading of the clock. */
 	pthread_mutex_unlock(&lock);
@@ -72,6 +76,7 @@ static struct value describe_row(struct arena *a, const struct refusal *r, uint6
 
 	value_set_str(a, &row, "who", arena_strdup(a, r->who));
 	value_set_str(a, &row, "what", arena_strdup(a, r->what));
+	value_set_nonempty(a, &row, "cause", cause_name(r->cause));
 	value_set(a, &row, "count", value_int(r->count));
 	value_set(a, &row, "lastedMs", value_int((int64_t)(r->last_ms - r->first_ms)));
 	value_set(a, &row, "agoMs", value_int((int64_t)(max(now_ms, r->last_ms) - r->last_ms)));

@@ -8,7 +8,9 @@
 #include "api/server/state/rest_call.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/causes.h"
 #include "api/server/server_impl.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "net/http/http_local.h"
 
@@ -35,8 +37,7 @@ static enum err_code choose_code(int status, const struct value *refusal)
 	};
 
 	/* Kubernetes answers a misspelled field with 500, but calling again cannot help. */
-	if (bytes_has_prefix(value_get_bytes(refusal, "message"),
-			     BYTES_STR("failed to create typed patch object")))
+	if (cause_of_status(refusal) == CAUSE(SchemaMismatch))
 		return ERR_BAD_REQUEST;
 	if (value_is(value_get(refusal, "reason"), err_code_reason(ERR_ALREADY_EXISTS)))
 		return ERR_ALREADY_EXISTS;
@@ -50,16 +51,17 @@ static enum err_code choose_code(int status, const struct value *refusal)
 static struct err *read_refusal(const struct rest_response *r)
 {
 	const enum err_code code = choose_code(r->status, &r->object);
+	const struct cause *cause = cause_of_status(&r->object);
 	struct bytes text = value_get_bytes(&r->object, "message");
 
 	if (text.len == 0)
 		text = BYTES_STR(status_explain(r->a, r->status, r->json));
 	if (text.len <= MESSAGE_BYTES_MAX)
-		return err_new(code, "%.*s", BYTES_ARGS(text));
+		return err_because(cause, err_new(code, "%.*s", BYTES_ARGS(text)));
 	text.len = MESSAGE_BYTES_MAX;
 	while (text.len > 0 && (text.data[text.len] & 0xc0) == 0x80)
 		text.len--; /* Not inside a character. */
-	return err_new(code, "%.*s...", BYTES_ARGS(text));
+	return err_because(cause, err_new(code, "%.*s...", BYTES_ARGS(text)));
 }
 
 /* The reverse of request_warn. */

@@ -310,7 +310,7 @@ static struct err *apply_failure_policy(const struct review_call *q, struct err 
 	const struct webhook *w = q->webhook;
 
 	count_call(q, WEBHOOK_FAILED, q->status >= 400 ? q->status : 503);
-	refusal_note(REFUSAL_OF_WEBHOOK, w->name, why->message, loop_now_ms(run->r->loop));
+	refusal_note(REFUSAL_OF_WEBHOOK, w->name, why, loop_now_ms(run->r->loop));
 	if (!w->ignores_failures)
 		return webhook_failed(w, why);
 	annotate_call(q, w->mutating ? "failed-open.mutation" : "failed-open.validating", w->name);

@@ -16,6 +16,7 @@
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/url.h"
 #include "net/conn/name_lookup.h"
@@ -71,6 +72,7 @@ static struct err *wrap_error(struct call *c, struct err *e)
 	struct err *shown = err_new(e->code, "Post \"%s\": %s", c->url,
 				    webhook_call_error(&c->arena, e->message));
 
+	shown->cause = e->cause;
 	err_free(e);
 	return shown;
 }
@@ -109,7 +111,8 @@ static void give_up(struct call *c, struct err *why)
 static void on_deadline(struct request_timer *timer)
 {
 	give_up(container_of(timer, struct call, deadline),
-		err_new(ERR_TIMEOUT, "context deadline exceeded"));
+		err_because(CAUSE(ConnectionUnanswered),
+			    err_new(ERR_TIMEOUT, "context deadline exceeded")));
 }
 
 void webhook_call_end_all(struct api_server *s)

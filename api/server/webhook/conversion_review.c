@@ -3,12 +3,14 @@
  * step: the ConversionReview and validation of its response (conversion/webhook_converter.go). A
  * webhook can change the content of an object, but not its identity.
  */
+#include "api/machinery/tripod/causes.h"
 #include "api/server/webhook/conversion.h"
 
 #include "api/machinery/go_print.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/status.h"
 #include "api/server/strategy/rules.h"
+#include "base/cause/cause.h"
 
 #define REVIEW_GROUP "apiextensions.k8s.io/"
 #define REVIEW_KIND  "ConversionReview"
@@ -57,14 +59,16 @@ static const char *subject_text(struct arena *a, const struct conversion_review 
 static struct err *conversion_error(struct arena *a, const struct conversion_review *q,
 				    const char *what)
 {
-	return status_new(ERR_INTERNAL, 500, "", 0, "conversion webhook for %s %s",
-			  subject_text(a, q), what);
+	return err_because(CAUSE(ConversionFailed),
+			   status_new(ERR_INTERNAL, 500, "", 0, "conversion webhook for %s %s",
+				      subject_text(a, q), what));
 }
 
 struct err *conversion_failed(struct arena *a, const struct conversion_review *q, struct err *why)
 {
 	struct err *e = conversion_error(a, q, arena_printf(a, "failed: %s", why->message));
 
+	e = cause_add_of_call(e, why->cause);
 	err_free(why);
 	return e;
 }

@@ -10,7 +10,9 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/status.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/tripod/causes.h"
 #include "api/server/webhook/webhook.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define REVIEW_GROUP "admission.k8s.io/"
@@ -311,19 +313,18 @@ struct err *webhook_denied(struct arena *a, const struct webhook *w, const struc
 				    ? *value_get(details, "retryAfterSeconds")
 				    : value_int(0);
 	int64_t http, wait_s;
+	struct err *e;
 
 	json_numbers(&code);
 	json_numbers(&wait);
 	http = value_integer(&code);
 	http = http < 400 ? 400 : min(http, INT64_C(599));
 	wait_s = min(max(value_integer(&wait), 0), INT64_C(86400));
-	return add_details(
-		a,
-		status_new(code_of((int)http), (int)http, reason, (int)wait_s,
-			   "admission webhook \"%s\" denied the request%s%s", w->name,
-			   message[0] != '\0' || reason[0] != '\0' ? ": " : " without explanation",
-			   message[0] != '\0' ? message : reason),
-		details);
+	e = status_new(code_of((int)http), (int)http, reason, (int)wait_s,
+		       "admission webhook \"%s\" denied the request%s%s", w->name,
+		       message[0] != '\0' || reason[0] != '\0' ? ": " : " without explanation",
+		       message[0] != '\0' ? message : reason);
+	return err_because(CAUSE(PolicyDenied), add_details(a, e, details));
 }
 
 struct err *webhook_failed(const struct webhook *w, struct err *why)
@@ -333,6 +334,7 @@ struct err *webhook_failed(const struct webhook *w, struct err *why)
 	shown = status_new(ERR_INTERNAL, 500, "InternalError", 0, "Internal error occurred: %s",
 			   e->message);
 	shown = status_add_cause(shown, "", e->message, "");
+	shown = cause_add_of_call(shown, e->cause);
 	err_free(e);
-	return shown;
+	return err_because(CAUSE(WebhookFailed), shown);
 }

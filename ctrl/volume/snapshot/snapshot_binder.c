@@ -12,6 +12,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/quantity.h"
 #include "ctrl/controllers.h"
+#include "ctrl/status_adapter.h"
 #include "ctrl/volume/snapshot/snapshots.h"
 
 #define SOURCE_FINALIZER SNAPSHOT_PREFIX "volumesnapshot-as-source-protection"

@@ -8,6 +8,8 @@
  * Nothing else erases a complete snapshot. An incomplete one is deleted as soon as nobody waits for it.
  * [fields: unchecked]
  */
+#include "api/machinery/tripod/refusal_adapter.h"
+#include "base/cause/cause.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/snapshot/snapshots.h"
 
@@ -81,12 +83,11 @@ static struct value make_record(const struct capture *c, const struct value *vol
 /* The answer has the random name of each attempt, with which the status would never settle. */
 static struct err *explain_refusal(const struct capture *c, const struct plan_op *op)
 {
-	const char *quota = strstr(op->message, "exceeded quota");
 	struct arena *a = c->rc->arena;
 
 	plan_retry(c->rc->plan, arena_strdup(a, op->message));
-	if (quota != NULL)
-		return err_new(ERR_UNAVAILABLE, "%s", quota);
+	if (op->cause == CAUSE(QuotaExceeded))
+		return err_new(ERR_UNAVAILABLE, "%s", refusal_skip_subject(op->message));
 	plan_event(c->rc->plan, owner_refs_about(a, c->row, KIND_SNAPSHOT_CONTENT), EVENT_WARNING,
 		   "SnapshotCreationFailed", arena_strdup(a, op->message));
 	return err_new(ERR_UNAVAILABLE, "its ReplicatedVolume cannot be created; the events of the "

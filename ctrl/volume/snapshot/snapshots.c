@@ -4,8 +4,8 @@
 
 #include "api/machinery/codec/json.h"
 #include "ctrl/core/custom_resource.h"
+#include "ctrl/status_adapter.h"
 
-#define ERROR_PREFIX REPLICATED_DRIVER ": "
 /* The API has no field for this. CloudNativePG gives up a backup at any error without these words. */
 #define ERROR_RETRIABLE " (Retriable: true)"
 
@@ -127,19 +127,13 @@ struct value snapshot_make_error(struct reconcile *rc, const struct value *old, 
 
 	if (e == NULL)
 		return value_null();
-	message = arena_printf(a, ERROR_PREFIX "%s%s", e->message,
+	message = arena_printf(a, SNAPSHOT_ERROR_PREFIX "%s%s", e->message,
 			       e->code == ERR_UNAVAILABLE ? ERROR_RETRIABLE : "");
 	if (value_is(value_get(old, "message"), message))
 		return *old;
 	value_set_str(a, &error, "message", message);
 	value_set(a, &error, "time", condition_time(a, reconcile_now_s(rc)));
 	return error;
-}
-
-bool snapshot_error_is_foreign(const struct value *error)
-{
-	return error != NULL &&
-	       !bytes_has_prefix(value_get_bytes(error, "message"), BYTES_STR(ERROR_PREFIX));
 }
 
 static bool is_change(struct arena *a, const struct value *old, const struct value *patch)

@@ -46,7 +46,6 @@ bool snapshot_is_bound(const struct value *snapshot, const struct value *content
 /* status.error for `e`; null for NULL. It keeps the time of `old` if the message is the same. */
 struct value snapshot_make_error(struct reconcile *rc, const struct value *old,
 				 const struct err *e);
-bool snapshot_error_is_foreign(const struct value *error);
 
 /*
  * Writes one member of an object, such as "status", by a merge patch with the row's revision as a

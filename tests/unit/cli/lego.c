@@ -2,7 +2,7 @@
 /* What the worker of an order reads in the output of lego. */
 #include "api/machinery/codec/yaml.h"
 #include "tests/lib/test.h"
-#include "workers/acme/lego_text.h"
+#include "workers/acme/lego_adapter.h"
 
 #define AT "2027/01/31 14:05:30 "
 

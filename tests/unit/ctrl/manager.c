@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The manager with all controllers on virtual time: leadership, failures, and invariants. */
 #include "api/machinery/tripod/object_work.h"
+#include "base/cause/cause.h"
 #include "tests/lib/sample.h"
 #include "tests/unit/ctrl/world.h"
 
@@ -233,9 +234,8 @@ TEST(manager, a_terminating_namespace_is_no_failure)
 						       .resource = cases[i].refused,
 						       .kind = FAKE_REFUSE,
 						       .code = ERR_FORBIDDEN,
-						       .message = "unable to create new content in "
-								  "namespace n because it is being "
-								  "terminated",
+						       .message = "refused",
+						       .cause = CAUSE(NamespaceTerminating),
 						       .times = 1000 });
 		world_open_manager(&w, 0);
 		world_lead(&w, 0);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The texts that restic 0.14 and later print and read. Pure. */
-#ifndef WORKERS_VOLUME_TASK_RESTIC_TEXT_H
-#define WORKERS_VOLUME_TASK_RESTIC_TEXT_H
+#ifndef WORKERS_VOLUME_TASK_RESTIC_ADAPTER_H
+#define WORKERS_VOLUME_TASK_RESTIC_ADAPTER_H
 
 #include "api/machinery/value.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: see lego_text.h. A message is "2027/01/31 14:05:30 [LEVEL] text". [fields: unchecked] */
-#include "workers/acme/lego_text.h"
+/* step: see lego_adapter.h. A message is "2027/01/31 14:05:30 [LEVEL] text". [fields: unchecked] */
+#include "workers/acme/lego_adapter.h"
 
 #include <stdio.h>
 

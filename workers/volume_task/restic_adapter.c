@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: see restic_text.h. [fields: unchecked] */
-#include "workers/volume_task/restic_text.h"
+/* step: see restic_adapter.h. [fields: unchecked] */
+#include "workers/volume_task/restic_adapter.h"
 
 #include <ctype.h>
 #include <errno.h>

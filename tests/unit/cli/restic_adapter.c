@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The output of restic 0.14 and 0.18. */
-#include "workers/volume_task/restic_text.h"
+#include "workers/volume_task/restic_adapter.h"
 
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
@@ -8,7 +8,7 @@
 #define UNREAD(error, item)                                                                        \
 	"{\"message_type\":\"error\",\"error\":{" error "},\"item\":\"" item "\"}\n"
 
-TEST(restic_text, only_deleted_files_may_be_missing)
+TEST(restic_adapter, only_deleted_files_may_be_missing)
 {
 	static const char *const rows[][2] = {
 		{ UNREAD("\"Err\":2", "a") "Warning: a file could not be read", "[]" },
@@ -31,7 +31,7 @@ TEST(restic_text, only_deleted_files_may_be_missing)
 	}
 }
 
-TEST(restic_text, ids_are_shortened_and_never_become_options)
+TEST(restic_adapter, ids_are_shortened_and_never_become_options)
 {
 	struct restic_summary s;
 	scoped_arena a = { 0 };
@@ -46,7 +46,7 @@ TEST(restic_text, ids_are_shortened_and_never_become_options)
 		  ERR_PROTOCOL);
 }
 
-TEST(restic_text, old_versions_have_messages_instead_of_statuses)
+TEST(restic_adapter, old_versions_have_messages_instead_of_statuses)
 {
 	static const struct {
 		const char *errors;
@@ -74,7 +74,7 @@ TEST(restic_text, old_versions_have_messages_instead_of_statuses)
 
 #define PACK "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
-TEST(restic_text, a_pack_is_damaged_only_if_it_was_read_whole)
+TEST(restic_adapter, a_pack_is_damaged_only_if_it_was_read_whole)
 {
 	static const char *const rows[][2] = {
 		{ "Pack ID does not match, want " PACK ", got 00", PACK },
@@ -94,7 +94,7 @@ TEST(restic_text, a_pack_is_damaged_only_if_it_was_read_whole)
 	}
 }
 
-TEST(restic_text, a_name_never_becomes_the_syntax_of_a_pattern)
+TEST(restic_adapter, a_name_never_becomes_the_syntax_of_a_pattern)
 {
 	static const char *const rows[][2] = {
 		{ "volume/pg_wal/1-2.3", "volume/pg_wal/1-2.3\n" },

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What lego prints. It has no output for programs. Pure. */
-#ifndef WORKERS_ACME_LEGO_TEXT_H
-#define WORKERS_ACME_LEGO_TEXT_H
+#ifndef WORKERS_ACME_LEGO_ADAPTER_H
+#define WORKERS_ACME_LEGO_ADAPTER_H
 
 #include "api/machinery/value.h"
 
