@@ -8,8 +8,10 @@
 
 #include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
+#include "base/cause/cause.h"
 #include "health/attribution.h"
 #include "health/process/coverage.h"
+#include "health/workloads/kubernetes_adapter.h"
 
 /* Sums of the numbers that machines report cannot overflow, nor can seconds as milliseconds. */
 #define NUMBER_MAX (INT64_MAX / 4096)
@@ -24,6 +26,13 @@ void judge_add(struct judge *j, struct finding f)
 	if (f.level == FINDING_ERROR && !f.is_effect)
 		value_set(j->a, &j->blamed, j->found.items[j->found.count - 1].subject,
 			  value_bool(true));
+}
+
+struct explanation judge_explain_cause(const struct cause *cause)
+{
+	if (cause == NULL)
+		return UNEXPLAINED;
+	return (struct explanation){ cause->text, cause->remedy };
 }
 
 struct finding judge_because(const struct judge *j, struct finding f, struct explanation why)
@@ -212,29 +221,32 @@ const struct value *judge_find_probe(const struct value *machine, const char *ty
 
 /* ---- indexes ---- */
 
-static void keep_newest(struct judge *j, struct value *index, const struct value *event)
+static void keep_newest(struct judge *j, struct value *index, const char *key,
+			const struct value *event)
 {
-	const char *uid = judge_text(j, event, "involvedObject.uid");
-
-	if (uid[0] != '\0' && strcmp(judge_text(j, event, "lastTimestamp"),
-				     judge_text(j, value_get(index, uid), "lastTimestamp")) >= 0)
-		value_set(j->a, index, uid, *event);
+	if (strcmp(judge_text(j, event, "lastTimestamp"),
+		   judge_text(j, value_get(index, key), "lastTimestamp")) >= 0)
+		value_set(j->a, index, key, *event);
 }
 
 static void index_events(struct judge *j)
 {
 	VALUE_FOR(event, judge_list(j, "events")) {
-		const struct bytes message = value_get_bytes(event, "message");
 		const struct value *reason = value_get(event, "reason");
+		const char *uid = judge_text(j, event, "involvedObject.uid");
+		const char *container =
+			strchr(judge_text(j, event, "involvedObject.fieldPath"), '{');
+		const char *probe = kubernetes_failed_probe(value_get_bytes(event, "message"));
 
-		if (value_is(value_get(event, "type"), "Normal"))
+		if (uid[0] == '\0' || value_is(value_get(event, "type"), "Normal"))
 			continue;
-		if (bytes_has_prefix(message, BYTES_STR("Liveness probe")) ||
-		    bytes_has_prefix(message, BYTES_STR("Startup probe")))
-			keep_newest(j, &j->fatal_probes, event);
+		keep_newest(j, &j->container_events,
+			    arena_printf(j->a, "%s %s %s", uid, container ?: "{}",
+					 probe ?: value_cstr(j->a, reason)),
+			    event);
 		/* These are repeated, and would hide the event with the cause. */
 		if (!value_is(reason, "BackOff") && !value_is(reason, "DNSConfigForming"))
-			keep_newest(j, &j->events, event);
+			keep_newest(j, &j->events, uid, event);
 	}
 }
 
@@ -375,7 +387,7 @@ static struct judge begin_judging(struct arena *a, const struct value *facts,
 {
 	struct judge j = { .a = a, .facts = facts, .now_ms = judge_number(facts, "nowMs") };
 
-	j.blamed = j.ports = j.events = j.fatal_probes = value_object();
+	j.blamed = j.ports = j.events = j.container_events = value_object();
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	j.homes = j.addresses = j.running = j.last_words = value_object();
 	j.completions = j.certified = value_object();

@@ -6,7 +6,6 @@
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 #include "base/crash/work.h"
-#include "health/network/destination.h"
 #include "health/explain.h"
 #include "health/health.h"
 #include "health/examine/plan.h"
@@ -32,12 +31,12 @@ struct judge {
 	bool finds_effects; /* What is found now follows from an earlier finding. */
 	/* Its keys are the subjects of errors, and "node NAME", "service NAME" and the like. */
 	struct value blamed;
-	struct value endpoints;    /* Of health_index_endpoints. */
-	struct value events;       /* The last warning of each object, by its uid. */
-	struct value fatal_probes; /* The same for failures of liveness and startup probes. */
-	struct value pods;         /* By their uids. */
-	struct value owned;        /* Lists of pods, by the uid of their controller. */
-	struct value names;        /* "RESOURCE NAMESPACE/NAME" -> object */
+	struct value endpoints;        /* Of health_index_endpoints. */
+	struct value events;           /* The last warning of each object, by its uid. */
+	struct value container_events; /* The same by "UID {CONTAINER} TOPIC". */
+	struct value pods;             /* By their uids. */
+	struct value owned;            /* Lists of pods, by the uid of their controller. */
+	struct value names;            /* "RESOURCE NAMESPACE/NAME" -> object */
 	struct value ports; /* Names and "#NUMBER", for the Services that Ingresses have named. */
 	struct value protocols;  /* The results of such probes, by health_name_backend. */
 	struct value namespaces; /* "RESOURCE NAMESPACE" -> list of objects */
@@ -181,36 +180,20 @@ bool judge_listens(const struct value *sockets, const char *protocol, long long 
 /* What the pod does instead of listening at the port. */
 struct explanation judge_explain_deaf(const struct judge *j, const struct value *pod,
 				      const char *protocol, long long port);
-/* For the message of a failed readiness, liveness or startup probe. */
-struct explanation judge_explain_probe(const struct judge *j, const struct value *pod,
-				       const char *message);
 
-/* ---- why a program fails ---- */
+/* ---- why a pod fails ---- */
 
-enum failure { FAILURE_NONE, FAILURE_UNRESOLVED, FAILURE_REFUSED, FAILURE_SILENT };
-/* What keeps the pod from that server. Without a failure, only plain mistakes. (judge_destinations.c) */
-struct explanation judge_explain_destination(const struct judge *j, const struct value *pod,
-					     const struct destination *to, enum failure failure);
-/* For a name that does not resolve: whether it cannot be meant for a Service. */
-bool judge_is_outer_name(const struct judge *j, const struct value *pod,
-			 const struct destination *to);
+/* Those that get no answer. (judge_destinations.c) */
+void judge_connections(struct judge *j, const struct value *pod);
 /* The NetworkPolicy that drops a TCP connection. `server` NULL: no pod. (judge_policies.c) */
 struct explanation judge_explain_dropped(const struct judge *j, const struct value *client,
 					 const struct value *server, const char *address,
 					 int64_t port);
-/* The cause of a line of its log, if possible one that the cluster shows. (judge_clients.c) */
-struct explanation judge_explain_line(const struct judge *j, const struct value *pod,
-				      const char *line);
-/* For an init container that logs no error: what is wrong with a server that it names. */
-struct explanation judge_explain_waiting(const struct judge *j, const struct value *pod,
-					 const char *container);
-/* The part of the pod's spec that causes such a line. (judge_setup.c) */
-struct explanation judge_explain_setup(const struct judge *j, const struct value *pod,
-				       const char *line);
-/* A mistake that may make a pod fail in any way. */
-struct explanation judge_suspect_setup(const struct judge *j, const struct value *pod);
 /* The first ConfigMap, Secret or claim that the pod needs and lacks. (judge_references.c) */
 struct explanation judge_explain_missing(const struct judge *j, const struct value *pod);
+/* The same if the node's cause, which may be NULL, allows it; otherwise that cause. */
+struct explanation judge_explain_sources(const struct judge *j, const struct value *pod,
+					 const struct cause *cause);
 void judge_references(struct judge *j, const struct value *pod); /* For one that runs. */
 
 /* ---- shared by some judges ---- */
@@ -243,6 +226,7 @@ bool judge_agent_crashes(struct judge *j, const char *name);
 const char *judge_suspect_firewall(const struct judge *j, const struct value *machine,
 				   const char *advice);
 
+struct explanation judge_explain_cause(const struct cause *cause); /* UNEXPLAINED for NULL. */
 /* Returns `f` with "because" and the cause after its text, and with that advice, if it is known. */
 struct finding judge_because(const struct judge *j, struct finding f, struct explanation why);
 /* Of a pod that no node fits, by the scheduler's message. (judge_scheduling.c) */
@@ -251,8 +235,14 @@ struct explanation judge_explain_unscheduled(const struct judge *j, const struct
 /* Of a container that has ended. *ret_detail: its last words. (judge_containers.c) */
 struct explanation judge_explain_exit(const struct judge *j, const struct value *pod,
 				      const struct value *container, const char **ret_detail);
-struct explanation judge_explain_start(const struct judge *j, const struct value *pod,
-				       const char *message);
+/*
+ * The last recent warning about a container, or with NULL about the pod itself. `topic` is the
+ * Event's reason, or the field of a probe, such as "livenessProbe".
+ */
+const struct value *judge_container_event(const struct judge *j, const struct value *pod,
+					  const struct value *container, const char *topic);
+struct explanation judge_explain_probe(const struct judge *j, const struct value *pod,
+				       const struct value *container, const char *field);
 /* Returns whether the container's status gives a finding. */
 bool judge_container(struct judge *j, const struct value *pod, const struct value *container);
 /* Adds a finding about a pod; those of one controller are shown as one. (judge_pods.c) */
@@ -262,15 +252,13 @@ const struct value *judge_find_user(const struct judge *j, const struct value *c
 bool judge_is_default_class(const struct value *class);
 /* The examined machine whose Node has this address, or NULL. (judge_addresses.c) */
 const struct value *judge_find_machine_at(const struct judge *j, const char *address);
-/* The telling line of its log, or "". (judge_containers.c) */
+/* The last lines of its log, or "". (judge_containers.c) */
 const char *judge_last_words(const struct judge *j, const struct value *pod);
 void judge_index_logs(struct judge *j);
 
 /* judge_clients.c. For a pod that is ready. */
 void judge_client(struct judge *j, const struct value *pod);
 void judge_limits(struct judge *j, const struct value *pod); /* For any that runs. */
-/* Why the pod does not ask the cluster DNS, as advice; NULL: it does. */
-const char *judge_name_other_dns(const struct value *pod);
 
 /* judge_policies.c. Returns whether NetworkPolicies may keep the probe pod out, rightly or not. */
 bool judge_policies_of_service(struct judge *j, const struct value *service);

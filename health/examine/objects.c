@@ -113,22 +113,6 @@ static struct bytes read_bytes(struct arena *a, const struct value *v)
 	return base64_decode(text, data, &len) ? BYTES(data, len) : BYTES_STR("");
 }
 
-/* The keys whose value is one line with its line break, as `echo | base64` gives it. */
-static struct value list_line_breaks(struct arena *a, const struct value *data)
-{
-	struct value keys = value_list();
-
-	for (size_t i = 0; i < value_member_count(data) && i < KEYS_MAX; i++) {
-		const struct member *m = value_member_at(data, i);
-		scoped_arena scratch = { 0 };
-		const struct bytes text = read_bytes(&scratch, &m->value);
-
-		if (text.len > 0 && memchr(text.data, '\n', text.len) == text.data + text.len - 1)
-			value_append(a, &keys, value_str(arena_text(a, member_key(m))));
-	}
-	return keys;
-}
-
 /* The hosts for which a pull secret has logins. Null: it is no such Secret, or has too many. */
 static struct value list_registries(struct arena *a, const struct value *data)
 {
@@ -165,7 +149,6 @@ struct value health_describe_secret(struct arena *a, const struct value *secret)
 
 	value_set_str(a, &facts, "type", value_get_cstr(a, secret, "type"));
 	value_set(a, &facts, "hasKey", value_bool(!value_empty(value_get(data, "tls.key"))));
-	value_set(a, &facts, "withLineBreak", list_line_breaks(a, data));
 	value_set(a, &facts, "registries", list_registries(a, data));
 	e = pki_parse_certificate(read_bytes(a, value_get(data, "tls.crt")), a, &cert);
 	if (e != NULL)

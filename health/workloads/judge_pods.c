@@ -6,7 +6,7 @@
 #include "api/machinery/tripod/causes.h"
 #include "base/cause/cause.h"
 #include "health/judge.h"
-#include "health/workloads/kubernetes_adapter.h"
+#include "health/workloads/conditions_adapter.h"
 
 /* A pod that has failed stays for a long time, but says something about the present only so long. */
 #define FAILURE_MS (INT64_C(15) * 60000)
@@ -103,7 +103,7 @@ static void judge_unscheduled(struct judge *j, const struct value *pod)
 		f.detail = judge_text(j, pod, "spec.schedulerName");
 	}
 	/* A node that is lost or under pressure has a taint. */
-	f.is_effect = kubernetes_blames_taint(message) &&
+	f.is_effect = conditions_read_scheduler(message).has_taints &&
 		      (judge_has_error(j, "node") || wants_blamed_node(j, pod));
 	judge_report_pod(j, pod, judge_because(j, f, judge_explain_unscheduled(j, pod, message)));
 }

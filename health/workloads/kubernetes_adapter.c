@@ -19,11 +19,6 @@ const char *kubernetes_failed_probe(struct bytes message)
 	return NULL;
 }
 
-bool kubernetes_blames_taint(const char *message)
-{
-	return strstr(message, "untolerated taint") != NULL;
-}
-
 static const char *read_quoted(struct arena *a, const char *message, const char *words)
 {
 	const char *at = strstr(message, words);

@@ -7,7 +7,6 @@
 
 /* For an Event of a failed probe, its field in the container, such as "livenessProbe"; or NULL. */
 const char *kubernetes_failed_probe(struct bytes message);
-bool kubernetes_blames_taint(const char *message); /* Of the condition PodScheduled. */
 
 struct denied_request {
 	const char *resource, *group, *ns; /* "" if the authorizer's message has none. */
