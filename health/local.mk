@@ -67,12 +67,9 @@ health_libhealth_a_SOURCES = \
 	health/process/steps.h \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
-<<<<<<< HEAD
 	health/wording.c \
-=======
 	health/workloads/conditions_adapter.c \
 	health/workloads/conditions_adapter.h \
->>>>>>> becbb0ea6
 	health/workloads/judge_access.c \
 	health/workloads/judge_clients.c \
 	health/workloads/judge_containers.c \
