@@ -2,6 +2,8 @@
 /* Runs the judges on the facts of a case, and on variants in which one value has another type. */
 #include "tests/unit/daemon/health_cases.h"
 
+#include <ctype.h>
+
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "health/health.h"
@@ -67,13 +69,69 @@ static void try_other_types(const struct value *facts, struct value *part)
 		(void)health_plan_deletions(&a, facts);
 		(void)health_plan_secrets(&a, facts);
 		(void)health_plan_logs(&a, facts);
-		(void)health_plan_recent_logs(&a, facts);
 	}
 	*part = original;
 	for (size_t i = 0; i < value_item_count(part); i++)
 		try_other_types(facts, value_item(part, i));
 	for (size_t i = 0; i < value_member_count(part); i++)
 		try_other_types(facts, &value_member_at(part, i)->value);
+}
+
+static bool is_in_word(char c)
+{
+	return isalnum((unsigned char)c) || (c != '\0' && strchr("-_.(\\", c) != NULL);
+}
+
+/* The cases name namespaces, objects, containers and images by these letters. */
+static const char *rename_objects(struct arena *a, const char *text, const char *name)
+{
+	scoped_buf out = { 0 };
+
+	for (const char *at = text; *at != '\0'; at++) {
+		const bool is_possessive = at > text + 1 && at[-1] == '\'' && is_in_word(at[-2]);
+
+		if (strchr("cdikpsvwx", *at) == NULL || is_possessive || is_in_word(at[1]) ||
+		    (at > text && is_in_word(at[-1])))
+			buf_add_byte(&out, (uint8_t)*at);
+		else if (strchr("isx", *at) != NULL)
+			buf_add_str(&out, name);
+		else /* It may be of the same kind as another one. */
+			buf_printf(&out, "%c-%s", *at, name);
+	}
+	return arena_text(a, buf_bytes(&out));
+}
+
+static const char *print_findings(struct arena *a, const char *members)
+{
+	struct value facts = health_case_parse(a, members);
+	struct findings found;
+	const char *text = "";
+
+	add_defaults(a, &facts);
+	found = health_judge(a, &facts);
+	for (size_t i = 0; i < found.count; i++) {
+		const struct finding *f = &found.items[i];
+
+		text = arena_printf(a, "%s%s %d %d: %s -> %s\n", text, finding_key(a, f), f->level,
+				    f->is_effect, f->text, f->advice);
+	}
+	return text;
+}
+
+/* Names that are also words of errors must change no finding. */
+static void try_other_names(const char *facts, struct buf *wrong)
+{
+	static const char *const names[] = { "proxy", "quota", "certificate" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		scoped_arena a = { 0 };
+		const char *wanted = rename_objects(&a, print_findings(&a, facts), names[i]);
+		const char *found = print_findings(&a, rename_objects(&a, facts, names[i]));
+
+		/* The fixed texts have such letters too, as the unit in "5 s". */
+		if (strcmp(rename_objects(&a, found, names[i]), wanted) != 0)
+			buf_printf(wrong, "renamed: '%s' instead of '%s'\n", found, wanted);
+	}
 }
 
 void health_cases_check(const struct health_case *cases, size_t count)
@@ -90,6 +148,7 @@ void health_cases_check(const struct health_case *cases, size_t count)
 		if (strcmp(found, c->findings) != 0)
 			buf_printf(&wrong, "case %td: '%s' instead of '%s'\n", c - cases, found,
 				   c->findings);
+		try_other_names(c->facts, &wrong);
 		for (size_t i = 0; i < value_member_count(&facts); i++)
 			try_other_types(&facts, &value_member_at(&facts, i)->value);
 	}

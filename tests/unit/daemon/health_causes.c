@@ -17,8 +17,8 @@
 	"machines: [{name: a, network: {clusterDomain: k.test, serviceCIDR: 10.96.0.0/16}, pods: " \
 	"{x: {" pod "}}}], "
 /* The Service t/orders leads from port 80 to port 8080 of a pod. */
-#define CLIENT(log, container, spec, more)                                                         \
-	"complaints: {x: \"" log "\"}, objects: {pods: [" POD(                                     \
+#define CLIENT(container, spec, more)                                                              \
+	"objects: {pods: [" POD(                                                                   \
 		container,                                                                         \
 		spec) ", {metadata: {namespace: t, name: z, uid: z}}], namespaces: [{metadata: "   \
 		      "{name: s, labels: {team: a}}}, {metadata: {name: t}}], services: "          \
@@ -27,80 +27,12 @@
 		      "idle}}], endpointslices: [{metadata: {namespace: t, labels: "               \
 		      "{kubernetes.io/service-name: orders}}, endpoints: [{addresses: "            \
 		      "[10.244.0.7], targetRef: {uid: z}}]}], " more "}"
-#define LOGS(log)    MACHINE("") CLIENT(log, "", "", "")
-#define THRICE(line) line "\\n" line "\\n" line
-#define SETS(name, value)                                                                          \
-	MACHINE("") CLIENT("", "env: [{name: " name ", value: '" value "'}]", "", "")
-
-TEST(health, follows_the_servers_that_a_log_names)
-{
-	static const struct health_case cases[] = {
-		{ LOGS("dial tcp: lookup orders on 10.96.0.10:53: no such host"), "warning pod s/x",
-		  "use the name orders.t" },
-		{ LOGS("getaddrinfo ENOTFOUND ordrs.t"), "warning pod s/x",
-		  "similar one is t/orders" },
-		{ LOGS("Could not resolve host: orders.t.svc.cluster.local"), "warning pod s/x",
-		  "which is k.test" },
-		{ LOGS("lookup nas.lan: no such host"), "warning pod s/x", "mDNS" },
-		{ LOGS("lookup orders.t: no such host"), "" },
-		{ LOGS("orders.go:12: lookup a.example: no such host"), "" },
-		{ LOGS("bad address 'db.corp.example'"), "" },
-		{ LOGS(THRICE("bad address 'db.corp.example'")), "warning pod s/x", "upstream" },
-		{ LOGS(THRICE("ENOTFOUND a.b.c.example")), "warning pod s/x", "upstream" },
-		{ LOGS(THRICE("lookup a.example: no such host")), "warning pod s/x", "upstream" },
-		{ CLIENT(THRICE("ENOTFOUND a.example"), "", "dnsPolicy: Default", ""),
-		  "warning pod s/x", "pod's resolv.conf" },
-		{ LOGS(THRICE("ENOTFOUND orders.typo")), "warning pod s/x", "NAME.NAMESPACE" },
-		{ LOGS(THRICE("main.go:1: ENOTFOUND db")), "warning pod s/x", "NAME.NAMESPACE" },
-		{ LOGS("ECONNREFUSED [::1]:5432"), "warning pod s/x", "localhost" },
-		{ MACHINE("sockets: [{port: 5432}]")
-			  CLIENT("ECONNREFUSED 127.0.0.1:5432", "", "", ""),
-		  "" },
-		{ LOGS("10.96.0.7:8080: connection refused"), "warning pod s/x",
-		  "lacks that port" },
-		{ LOGS("10.96.0.7:80: connection refused"), "" },
-		{ LOGS("host=idle: connection refused"), "warning pod s/x", "no ready pod" },
-		{ LOGS(THRICE("10.96.0.9:80: i/o timeout")), "warning pod s/x",
-		  "no pod or Service has" },
-		{ LOGS("10.96.0.9:80: i/o timeout"), "" },
-		{ LOGS("invalid port 'tcp://10.96.0.7:80'"), "warning pod s/x",
-		  "enableServiceLinks" },
-		{ LOGS(THRICE("x509: unknown authority")), "warning pod s/x", "certificate" },
-		{ LOGS(THRICE("x509: unknown authority") "\\na\\nb\\nc"), "" },
-		{ LOGS(THRICE("/favicon.ico: No such file or directory")), "" },
-		{ LOGS(THRICE("using inotify")), "" },
-	};
-
-	health_cases_check(cases, ARRAY_SIZE(cases));
-}
-
-TEST(health, finds_variables_that_lead_nowhere)
-{
-	static const struct health_case cases[] = {
-		{ SETS("DB_HOST", "orders"), "warning pod s/x", "DB_HOST" },
-		{ SETS("URL", "sql://u:p@orders.t:8080/d"), "warning pod s/x", "lacks that port" },
-		{ SETS("URL", "https://orders.t"), "warning pod s/x", "port 443" },
-		{ SETS("URL", "http://orders.t.svc.cluster.local"), "warning pod s/x", "domain" },
-		{ SETS("URL", "http://orders.t.svc.k.test./a"), "" },
-		{ SETS("URL", "http://orders:99@a.example"), "" },
-		{ SETS("URL", "s3://orders/a"), "" },
-		{ SETS("URL", "http://orders.t:$(PORT)"), "" },
-		{ SETS("URL", "http://orders.$(NS).svc"), "" },
-		{ SETS("URL", "http://absent"), "" },
-		{ SETS("URL", "http://idle:$(PORT)"), "" },
-		{ SETS("URL", "http://localhost:1"), "" },
-		{ SETS("IMAGE", "orders:7"), "" },
-		{ SETS("NO_PROXY", "orders.s.svc"), "" },
-	};
-
-	health_cases_check(cases, ARRAY_SIZE(cases));
-}
 
 #define POLICY(ns, spec)                                                                           \
 	"networkpolicies: [{metadata: {namespace: " ns ", name: p}, spec: {" spec "}}]"
 #define HANGS(address, policy)                                                                     \
 	MACHINE("sockets: [{kind: unanswered, port: 80, address: " address "}]")                   \
-	CLIENT("", "", "", policy)
+	CLIENT("", "", policy)
 #define OUT(rule) POLICY("s", "policyTypes: [Egress], egress: [{" rule "}]")
 #define IN(peer)  POLICY("t", "policyTypes: [Ingress], ingress: [{from: [{" peer "}]}]")
 
@@ -121,22 +53,20 @@ TEST(health, evaluates_policies_for_a_connection)
 		{ HANGS("192.0.2.1",
 			OUT("to: [{ipBlock: {cidr: 0.0.0.0/0, except: [192.0.2.0/24]}}]")),
 		  "warning pod s/x", "outside" },
-		{ CLIENT("", "args: ['http://orders.t']", "", IN("podSelector: {}")),
-		  "warning pod s/x" },
-		{ CLIENT("", "", "", IN("podSelector: {}")), "" },
-		{ CLIENT("", "", "",
+		{ CLIENT("", "", IN("podSelector: {}")), "" },
+		{ CLIENT("", "",
 			 "networkpolicies: [{" X "spec: {ingress: [{from: [{namespaceSelector: "
 			 "{matchLabels: {name: t}}}]}]}}]"),
 		  "warning policy s/x", "t lacks the label name" },
-		{ CLIENT("", "", "",
+		{ CLIENT("", "",
 			 "networkpolicies: [{" X "spec: {ingress: [{from: [{namespaceSelector: "
 			 "{matchLabels: {name: later}}}]}]}}]"),
 		  "" },
-		{ CLIENT("", "", "",
+		{ CLIENT("", "",
 			 "networkpolicies: [{" X
 			 "spec: {podSelector: {matchLabels: {app: Shop}}}}]"),
 		  "warning policy s/x", "another value" },
-		{ CLIENT("", "", "",
+		{ CLIENT("", "",
 			 "networkpolicies: [{" X
 			 "spec: {podSelector: {matchLabels: {app: later}}}}]"),
 		  "" },
@@ -145,8 +75,8 @@ TEST(health, evaluates_policies_for_a_connection)
 	health_cases_check(cases, ARRAY_SIZE(cases));
 }
 
-#define MOUNTS(log, mount, source, more)                                                           \
-	CLIENT(log, "volumeMounts: [{name: v, mountPath: /data, " mount "}]",                      \
+#define MOUNTS(mount, source, more)                                                                \
+	CLIENT("volumeMounts: [{name: v, mountPath: /data, " mount "}]",                           \
 	       "volumes: [{name: v, " source "}]", more)
 #define MAP "configMap: {name: settings}"
 #define EDITED(time)                                                                               \
@@ -156,33 +86,18 @@ TEST(health, evaluates_policies_for_a_connection)
 TEST(health, names_the_mount_or_variable_of_a_pod)
 {
 	static const struct health_case cases[] = {
-		{ MOUNTS("open /data/a: permission denied", "", "", ""), "warning pod s/x",
-		  "in the volume v" },
-		{ MOUNTS("open /database: permission denied", "", "", ""), "" },
-		{ MOUNTS("/data/a: read-only file system", "", MAP, ""), "warning pod s/x",
-		  "always read-only" },
-		{ MOUNTS("read /data: is a directory", "subPath: k", MAP, ""), "warning pod s/x",
-		  "file of its subPath" },
-		{ MOUNTS("", "subPath: k", MAP, EDITED(LATELY)), "warning pod s/x",
+		{ MOUNTS("subPath: k", MAP, EDITED(LATELY)), "warning pod s/x",
 		  "subPath keeps the old" },
-		{ MOUNTS("", "subPath: k", MAP, EDITED(OLD)), "" },
-		{ MOUNTS("", "subPath: other", MAP, EDITED(LATELY)), "" },
-		{ MOUNTS("", "", MAP, EDITED(LATELY)), "" },
-		{ MOUNTS("", "", "configMap: {name: setings}", EDITED(OLD)), "warning pod s/x",
+		{ MOUNTS("subPath: k", MAP, EDITED(OLD)), "" },
+		{ MOUNTS("subPath: other", MAP, EDITED(LATELY)), "" },
+		{ MOUNTS("", MAP, EDITED(LATELY)), "" },
+		{ MOUNTS("", "configMap: {name: setings}", EDITED(OLD)), "warning pod s/x",
 		  "but settings does" },
-		{ MOUNTS("", "", "configMap: {name: a, optional: true}", "ConfigMap: []"), "" },
-		{ CLIENT(THRICE("unauthorized"), "env: [{name: A, value: '$(B)'}, {name: B}]", "",
-			 ""),
-		  "warning pod s/x", "not expanded" },
-		{ CLIENT(THRICE("unauthorized"), "env: [{name: HTTP_PROXY, value: p}]", "", ""),
-		  "warning pod s/x", "NO_PROXY" },
-		{ "secrets: {s/a: {withLineBreak: [k]}}, " CLIENT(
-			  THRICE("unauthorized"), "envFrom: [{secretRef: {name: a}}]", "", ""),
-		  "warning pod s/x", "line break" },
-		{ MACHINE("throttled: 900, periods: 1000") CLIENT("", "", "", ""),
-		  "warning pod s/x", "CPU limit" },
-		{ MACHINE("throttled: 500, periods: 1000") CLIENT("", "", "", ""), "" },
-		{ MACHINE("memoryKills: 2") CLIENT("", "", "", ""), "warning pod s/x", "memory" },
+		{ MOUNTS("", "configMap: {name: a, optional: true}", "ConfigMap: []"), "" },
+		{ MACHINE("throttled: 900, periods: 1000") CLIENT("", "", ""), "warning pod s/x",
+		  "CPU limit" },
+		{ MACHINE("throttled: 500, periods: 1000") CLIENT("", "", ""), "" },
+		{ MACHINE("memoryKills: 2") CLIENT("", "", ""), "warning pod s/x", "memory" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));
@@ -259,19 +174,18 @@ TEST(health, finds_ingresses_that_route_otherwise_than_meant)
 TEST(health, finds_objects_without_their_intended_effect)
 {
 	static const struct health_case cases[] = {
-		{ MOUNTS("", "", CLAIM, BOUND("hostPath: {}")), "warning volume s/x",
-		  "nodeAffinity" },
-		{ MOUNTS("", "", CLAIM, BOUND("hostPath: {}, nodeAffinity: {}")), "" },
-		{ MOUNTS("", "", CLAIM, BOUND("capacity: {storage: 1Gi}")), "warning volume s/x",
+		{ MOUNTS("", CLAIM, BOUND("hostPath: {}")), "warning volume s/x", "nodeAffinity" },
+		{ MOUNTS("", CLAIM, BOUND("hostPath: {}, nodeAffinity: {}")), "" },
+		{ MOUNTS("", CLAIM, BOUND("capacity: {storage: 1Gi}")), "warning volume s/x",
 		  "enlarges" },
-		{ CLIENT("", "", "volumes: [{name: v, " CLAIM "}]", BOUND("")),
-		  "warning volume s/x", "volumeMounts" },
+		{ CLIENT("", "volumes: [{name: v, " CLAIM "}]", BOUND("")), "warning volume s/x",
+		  "volumeMounts" },
 		{ EXTERNAL("10.0.0.1", "22"), "warning port s/x", "port 22" },
 		{ EXTERNAL("10.0.0.1", "23"), "" },
 		{ EXTERNAL("10.0.0.9", "23"), "warning Service s/x", "announce" },
 		{ EXTERNAL("192.0.2.1", "23"), "" },
-		{ CLIENT("", "", "", WARNED(NEW_TIME)), "warning event s/x" },
-		{ CLIENT("", "", "", WARNED(LATELY)), "" },
+		{ CLIENT("", "", WARNED(NEW_TIME)), "warning event s/x" },
+		{ CLIENT("", "", WARNED(LATELY)), "" },
 		{ DENIED("apps"), "warning RBAC s/a", "other apiGroups" },
 		{ DENIED("batch"), "warning RBAC s/a", "only within the namespace" },
 		{ "troubled: [{" X "lastTransitionTime: " OLD "}]", "warning object s/x" },
@@ -331,8 +245,8 @@ TEST(health, keeps_no_value_of_a_secret)
 				      "eyJhdXRocyI6eyJodHRwczovL3I6MS92MiI6eyJhdXRoIjoieCJ9fX0=}");
 	const struct value facts = health_describe_secret(&a, &secret);
 
-	CHECK_STR(arena_json_text(&a, &facts), "{\"type\":\"\",\"hasKey\":false,\"withLineBreak\":["
-					       "\"one\"],\"registries\":[\"r:1\"]}");
+	CHECK_STR(arena_json_text(&a, &facts),
+		  "{\"type\":\"\",\"hasKey\":false,\"registries\":[\"r:1\"]}");
 }
 
 TEST(health, reads_the_sockets_of_the_kernel)
@@ -353,16 +267,14 @@ TEST(health, reads_the_sockets_of_the_kernel)
 	CHECK(value_equal(&a, &list, value_get(&wanted, "list")));
 }
 
-#define DATABASE(path)                                                                             \
-	CLIENT("", "image: 'mysql:8', volumeMounts: [{name: v, mountPath: " path "}]",             \
-	       "volumes: [{name: v, " CLAIM "}]", BOUND(""))
 #define HOST(address, filters)                                                                     \
 	"machines: [{name: a, filters: [" filters                                                  \
-	"], sockets: [{kind: TCP, port: 9100, address: " address "}]}], "
-#define SCRAPES(error) CLIENT("10.0.0.1:9100: " error, "", "", "nodes: [" READY_NODE("a") "]")
+	"], sockets: [{kind: TCP, port: 9100, address: " address                                   \
+	"}], pods: {x: {sockets: [{kind: unanswered, address: 10.0.0.1, port: 9100}]}}}], "
+#define SCRAPES CLIENT("", "", "nodes: [" READY_NODE("a") "]")
 #define ASKS(server)                                                                               \
 	"machines: [{network: {clusterDNS: 10.96.0.10}}], " CLIENT(                                \
-		"", "", "dnsPolicy: None, dnsConfig: {nameservers: [" server "]}", "")
+		"", "dnsPolicy: None, dnsConfig: {nameservers: [" server "]}", "")
 #define TAINTED(key)                                                                               \
 	OBJECTS("nodes: [{metadata: {name: b, creationTimestamp: " OLD                             \
 		"}, spec: {taints: [{key: " key                                                    \
@@ -371,44 +283,26 @@ TEST(health, reads_the_sockets_of_the_kernel)
 TEST(health, compares_pods_with_their_nodes)
 {
 	static const struct health_case cases[] = {
-		{ DATABASE("/var/mysql"), "warning volume s/x", "data directory" },
-		{ DATABASE("/var/lib/mysql/"), "" },
-		{ HOST("127.0.0.1", "") SCRAPES("connection refused"), "warning pod s/x",
-		  "only on localhost" },
-		{ HOST("0.0.0.0", "site") SCRAPES("timed out"), "warning pod s/x", "firewall" },
-		{ HOST("0.0.0.0", "") SCRAPES("timed out"), "" },
+		{ HOST("127.0.0.1", "") SCRAPES, "warning pod s/x", "only on localhost" },
+		{ HOST("0.0.0.0", "site") SCRAPES, "warning pod s/x", "firewall" },
+		{ HOST("0.0.0.0", "") SCRAPES, "" },
 		{ ASKS("10.43.0.10"), "warning pod s/x", "dnsConfig" },
 		{ ASKS("10.96.0.10"), "" },
 		{ TAINTED("a.test/uninitialized"), "warning node b" },
 		{ TAINTED("a.test/gpu"), "" },
-		/* The log of an earlier run, or of another pod of the controller. */
-		{ "logs: {x: 'lookup orders: no such host'}, " LOGS(""), "" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));
 }
 
-#define PULLS(policy, host, image)                                                                 \
-	"secrets: {s/a: {type: docker, registries: ['" host                                        \
-	"']}}, objects: {nodes: [{metadata: {name: a}, status: {images: [{names: ['" image         \
-	"']}], conditions: [{type: Ready, status: 'True'}]}}], pods: [{" X                         \
-	"spec: {nodeName: a, imagePullSecrets: [{name: a}], containers: [{name: c, image: "        \
-	"r.test/a, imagePullPolicy: " policy                                                       \
-	"}]}, status: {containerStatuses: [{name: c, image: r.test/a, state: {waiting: {reason: "  \
-	"ErrImagePull, message: unauthorized}}}]}}]}"
 #define CUT_OFF(a, b)                                                                              \
 	"machines: [{name: a, " a                                                                  \
 	", pod: {addresses: []}, probes: [{type: tcp, target: b, result: timeout}]}, {name: b, " b \
 	"}]"
 
-TEST(health, names_particulars_of_pulls_and_links)
+TEST(health, names_particulars_of_links)
 {
 	static const struct health_case cases[] = {
-		{ PULLS("Always", "r.test:5000", ""), "warning pod s/x",
-		  "no login for the registry" },
-		{ PULLS("Always", "r.test", ""), "warning pod s/x", "refuses the login" },
-		{ PULLS("Always", "r.test", "r.test/a:latest"), "warning pod s/x",
-		  "its node has the image" },
 		{ CUT_OFF("deviceHardware: m", "deviceHardware: m"), "error pod network a",
 		  "same MAC" },
 		{ CUT_OFF("subnets: [10.0.0.1/24]", "subnets: [10.0.1.1/16]"),

@@ -115,70 +115,13 @@ TEST(health, names_firewalls_and_wrong_answers_of_the_dns)
 	health_cases_check(cases, ARRAY_SIZE(cases));
 }
 
-#define POD(status)                                                                                \
-	"pods: [{" META(                                                                           \
-		OLD) "spec: {nodeName: a, containers: [{name: c, image: 'r.test/i:1'}]}, status: " \
-		     "{phase: Running, containerStatuses: [{name: c, image: 'r.test/i:1', " status \
-		     "}]}}]"
-#define PULLS(error, held)                                                                         \
-	"objects: {nodes: [{metadata: {name: b}, status: {conditions: [" READY                     \
-	"], images: [{names: ['r.test/" held                                                       \
-	":1']}]}}], " POD("state: {waiting: {reason: ErrImagePull, message: '" error "'}}") "}"
-#define PROXY(other) ", machines: [{name: a, usesProxy: false}, {name: b, usesProxy: " other "}]"
-#define RESTARTED(port)                                                                            \
-	"machines: [{name: a, pods: {x: {sockets: [{kind: TCP, address: 0.0.0.0, port: " port      \
-	"}]}}}], objects: {events: [{involvedObject: {uid: x}, lastTimestamp: " NEW_TIME           \
-	", message: 'Liveness probe failed: dial tcp 10.1.0.2:81: connect: connection "            \
-	"refused'}], " POD("restartCount: 1, state: {running: {}}, lastState: {terminated: "       \
-			   "{exitCode: 137, startedAt: " LATELY ", finishedAt: " NEW_TIME          \
-			   "}}") "}"
-
-#define EXITS(status)                                                                              \
-	"objects: {events: [{involvedObject: {uid: x}, lastTimestamp: " NEW_TIME                   \
-	", message: Startup probe failed}], " POD(                                                 \
-		"restartCount: 3, state: {terminated: {message: the last line, exitCode: " status  \
-		"}}") "}"
-
-TEST(health, uses_what_nodes_know_about_pulls_and_starts)
+TEST(health, names_a_missing_volume)
 {
 	static const struct health_case cases[] = {
-		{ PULLS("status: 403", "i"), "warning pod s/x", "refuses this node" },
-		{ PULLS("status: 403", "other"), "warning pod s/x", "forbids the pull" },
-		{ PULLS("status: 401", "i"), "warning pod s/x", "valid login" },
-		{ PULLS("status: 401", "i"), "warning pod s/x", "import' on each node; otherwise" },
-		{ PULLS("manifest unknown", "i"), "warning pod s/x", "\"if it was built" },
-		{ PULLS("status: 401", "other"), "warning pod s/x", "\"check the name" },
-		{ PULLS("status: 451", "i"), "warning pod s/x", "region" },
-		{ PULLS("timed out", "i") PROXY("true"), "warning pod s/x", "proxy that b uses" },
-		{ PULLS("timed out", "i") PROXY("false"), "warning pod s/x", "does not reach" },
-		{ EXITS("2"), "warning pod s/x", "the last line" },
-		{ EXITS("143"), "warning pod s/x", "startup probe fails" },
-		{ RESTARTED("81"), "warning pod s/x", "is open now" },
-		{ RESTARTED("82"), "warning pod s/x", "has ended once" },
 		{ "objects: {pods: [], storageclasses: [], persistentvolumes: [], "
 		  "persistentvolumeclaims: [{" META(
 			  OLD) "spec: {volumeName: v}, status: {phase: Pending}}]}",
 		  "warning volume s/x", "without volumeName" },
-	};
-
-	health_cases_check(cases, ARRAY_SIZE(cases));
-}
-
-#define PROBED(first_failure)                                                                      \
-	"objects: {pods: [{metadata: {namespace: s, name: x, uid: x, creationTimestamp: " OLD      \
-	"}, spec: {nodeName: a, containers: [{name: c}]}, status: {phase: Running, conditions: "   \
-	"[{type: Ready, status: 'True'}], containerStatuses: [{name: c, ready: true, "             \
-	"restartCount: 1, state: {running: {}}, lastState: {terminated: {exitCode: 137, "          \
-	"startedAt: " LATELY ", finishedAt: '1970-01-01T00:59:00Z'}}}]}}], events: [{type: "       \
-	"Warning, reason: Unhealthy, involvedObject: {uid: x}, message: "                          \
-	"'Liveness probe failed: EOF', lastTimestamp: " NEW_TIME                                   \
-	", firstTimestamp: " first_failure "}]}"
-
-TEST(health, blames_no_probe_that_failed_only_after_the_end)
-{
-	static const struct health_case cases[] = {
-		{ PROBED(LATELY), "warning pod s/x", "liveness probe fails" },
-		{ PROBED(NEW_TIME), "" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));

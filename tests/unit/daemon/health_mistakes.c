@@ -11,33 +11,29 @@
 	"{namespace: "                                                                             \
 	"default, labels: {kubernetes.io/service-name: kubernetes}}, endpoints: [{addresses: "     \
 	"[10.0.0.1]}]}]"
-#define CLIENT(spec, log, more)                                                                    \
-	"complaints: {x: '" log "'}, objects: {pods: [{" X                                         \
+#define CLIENT(spec, address, more)                                                                \
+	"machines: [{name: a, pods: {x: {sockets: [{kind: unanswered, port: 443, "                 \
+	"address: " address "}]}}}], objects: {pods: [{" X                                         \
 	"spec: {nodeName: a, containers: [{name: c}], " spec                                       \
 	"}, status: {conditions: [{type: Ready, status: 'True'}]}}], " more "}"
 #define ALLOWS(rule)                                                                               \
 	API ", networkpolicies: [{" X "spec: {policyTypes: [Egress], egress: [{" rule "}]}}]"
 #define ON_HOST "hostNetwork: true, dnsPolicy: ClusterFirst"
-#define TIMEOUT "10.96.0.1:443: i/o timeout"
+#define API_IP  "10.96.0.1"
 
-TEST(health, finds_ready_pods_without_dns_or_api)
+TEST(health, finds_ready_pods_without_the_api)
 {
 	static const struct health_case cases[] = {
-		{ CLIENT(ON_HOST, "db.s.svc: no such host", ""), "warning pod s/x", "WithHostNet" },
-		{ CLIENT("dnsPolicy: Default", "db.s.svc: no such host", ""), "warning pod s/x" },
-		{ CLIENT(ON_HOST, "a.test: no such host", ""), "" },
-		{ CLIENT(ON_HOST, "using db.s.svc", ""), "" },
-		{ CLIENT("dnsPolicy: ClusterFirst", "db.s.svc: no such host", ""), "" },
-		{ CLIENT("", TIMEOUT, ALLOWS("to: [{podSelector: {}}]")), "warning pod s/x",
+		{ CLIENT("", API_IP, ALLOWS("to: [{podSelector: {}}]")), "warning pod s/x",
 		  "NetworkPolicy s/x" },
-		{ CLIENT("", TIMEOUT, ALLOWS("ports: [{port: 443}]")), "warning pod s/x" },
-		{ CLIENT("", TIMEOUT, ALLOWS("to: [{ipBlock: {cidr: 10.96.0.1/32}}]")),
+		{ CLIENT("", API_IP, ALLOWS("ports: [{port: 443}]")), "warning pod s/x" },
+		{ CLIENT("", API_IP, ALLOWS("to: [{ipBlock: {cidr: 10.96.0.1/32}}]")),
 		  "warning pod s/x" },
-		{ CLIENT("", TIMEOUT, ALLOWS("to: [{ipBlock: {cidr: 10.0.0.0/24}}]")), "" },
-		{ CLIENT("", TIMEOUT, ALLOWS("ports: [{port: 6443}]")), "" },
-		{ CLIENT("", "10.96.0.17: i/o timeout", ALLOWS("ports: [{port: 443}]")), "" },
-		{ CLIENT(ON_HOST, TIMEOUT, ALLOWS("ports: [{port: 443}]")), "" },
-		{ CLIENT("", TIMEOUT, API), "" },
+		{ CLIENT("", API_IP, ALLOWS("to: [{ipBlock: {cidr: 10.0.0.0/24}}]")), "" },
+		{ CLIENT("", API_IP, ALLOWS("ports: [{port: 6443}]")), "" },
+		{ CLIENT("", "10.96.0.17", ALLOWS("ports: [{port: 443}]")), "" },
+		{ CLIENT(ON_HOST, API_IP, ALLOWS("ports: [{port: 443}]")), "" },
+		{ CLIENT("", API_IP, API), "" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));

@@ -100,33 +100,9 @@ static const struct health_case pods[] = {
 	{ "deletions: [{resource: r, metadata: {name: x, finalizers: [f], deletionTimestamp: " OLD
 	  "}}]",
 	  "warning finalizer x" },
-	{ OBJECTS(POD("hostNetwork: true, dnsPolicy: ClusterFirst",
-		      CONTAINER("state: {waiting: {reason: CrashLoopBackOff}}"))) ", logs: {x: bad "
-										  "address}",
-	  "warning pod s/x", "WithHostNet" },
-	{ OBJECTS(WAITS("ErrImagePull", "pull \"proxy/denied\": x: not found")), "warning pod s/x",
-	  "no such image" },
-	{ OBJECTS(WAITS("ErrImagePull", "access denied")) ", secrets: {s/k: {missing: true}}",
-	  "warning pod s/x", "s/k does not exist" },
-	{ OBJECTS(WAITS("ErrImagePull", "access denied")) ", secrets: {s/k: {type: Opaque}}",
-	  "warning pod s/x", "wrong type" },
-	{ OBJECTS(WAITS("ErrImagePull", "timed out")) ", secrets: {s/k: {missing: true}}",
-	  "warning pod s/x", "does not reach" },
-	{ OBJECTS(WAITS("CreateContainerConfigError", "couldn''t find key a in ConfigMap s/b")),
-	  "warning pod s/x", "missing in its ConfigMap" },
 	{ OBJECTS(WAITS("ContainerCreating", "")), "" },
 	{ OBJECTS(CRASHES("exitCode: 137, reason: OOMKilled")), "warning pod s/x", "limit of 9Mi" },
 	{ OBJECTS(CRASHES("exitCode: 0")), "warning pod s/x", "foreground" },
-	{ OBJECTS(CRASHES("exitCode: 0")
-			  EVENT("Unhealthy", "Liveness probe failed: statuscode: 404")),
-	  "warning pod s/x", "path does not exist" },
-	{ OBJECTS(CRASHES("exitCode: 1")) ", logs: {x: \"/d: Permission denied\\nbye\"}",
-	  "warning pod s/x", "fsGroup" },
-	{ OBJECTS(CRASHES("exitCode: 1")) ", logs: {x: '/data/a: No such file or directory'}",
-	  "warning pod s/x", "needs a volume" },
-	{ OBJECTS(CRASHES("exitCode: 1")
-			  EVENT("Unhealthy", "Liveness probe failed")) ", logs: {x: no such host}",
-	  "warning pod s/x", "resolve a name" },
 	{ OBJECTS(CRASHES("exitCode: 1") ", networkpolicies: [{" META(
 		  OLD) "spec: {policyTypes: [Egress]}}]"),
 	  "warning pod s/x", "s/x limits" },
@@ -135,8 +111,6 @@ static const struct health_case pods[] = {
 	{ OBJECTS(RAN("2", "50", "55", "Error")), "" },
 	{ OBJECTS(RAN("3", "50", "55", "Unknown")), "" },
 	{ OBJECTS(RAN("1", "50", "55", "OOMKilled")), "warning pod s/x", "on its node" },
-	{ OBJECTS(UNREADY("running") EVENT("Unhealthy", "connection refused")), "warning pod s/x",
-	  "nothing listens" },
 	{ OBJECTS(UNREADY("waiting") EVENT("FailedMount", "mount failed")), "warning pod s/x",
 	  "cannot be mounted" },
 	{ OBJECTS(POD("",
@@ -157,18 +131,8 @@ static const struct health_case pods[] = {
 							       "status: 'True'}, {type: "
 							       "DiskPressure, status: 'True'}]}}]"),
 	  "error disk space a; effect pod s/x", "does not tolerate" },
-	{ OBJECTS(PULLS("Could not resolve host")), "warning pod s/x",
-	  "exactly the name r.test:5000" },
-	{ OBJECTS(PULLS("Could not resolve host; /registries.yaml is not applied: x")),
-	  "warning pod s/x", "file of registries" },
-	{ OBJECTS(PULLS("Could not resolve host; mirror m: down")), "warning pod s/x",
-	  "of Services; see" },
-	{ OBJECTS(WAITS("CreateContainerError", "mkdir /data/pods: Read-only file system")),
-	  "warning pod s/x", "a disk of the node" },
-	{ OBJECTS(WAITS("CreateContainerError", "mounting to rootfs: read-only file system")),
-	  "warning pod s/x", "a mount point" },
 	{ OBJECTS("pods: [" EVICTED("a", LATELY) EVICTED("b", LATELY) EVICTED("c", OLD) "]"),
-	  "warning pod a, b", "sizeLimit" },
+	  "warning pod a, b", "Usage of EmptyDir" },
 	{ OBJECTS("pods: [" EVICTED("a", LATELY) EVICTED("c", OLD) "]"), "" },
 	{ OBJECTS(POD("", "phase: Failed, reason: Terminated")), "" },
 	{ OBJECTS(POD("", "phase: Failed, reason: SysctlForbidden, message: sysctl")),
@@ -347,11 +311,6 @@ TEST(health, explains_workloads_and_volumes)
 		     "ports: [{name: a, port: 80}]}}], endpointslices: [{metadata: {namespace: "   \
 		     "s, labels: {kubernetes.io/service-name: x}}, ports: [{name: " port           \
 		     "}], endpoints: [{nodeName: a}]}]"
-#define LIMITED(cpu)                                                                               \
-	"services: [{" META(                                                                       \
-		OLD) "spec: {ports: [{port: 80}]}}], endpointslices: [{metadata: {namespace: s, "  \
-		     "labels: {kubernetes.io/service-name: x}}, endpoints: [{targetRef: {uid: "    \
-		     "x}}]}], " POD("containers: [{resources: {limits: {cpu: '" cpu "'}}}]", "")
 #define SPEAKS(sent, result)                                                                       \
 	"objects: {ingresses: [{metadata: {namespace: s, name: i, creationTimestamp: " OLD         \
 	", annotations: {nginx.ingress.kubernetes.io/backend-protocol: " sent                      \
@@ -367,13 +326,6 @@ static const struct health_case services[] = {
 	{ SPEAKS("HTTP", "plain"), "" },
 	{ SPEAKS("HTTPS", "timeout"), "" },
 	{ BALANCER("10.9.0.1, ipMode: Proxy", ""), "" },
-	{ OBJECTS(LIMITED("100m")) PROBED("tcp", "refused"), "warning Service s/x",
-	  "CPU limit of 100m" },
-	{ OBJECTS(LIMITED("101m")) PROBED("tcp", "refused"), "warning Service s/x",
-	  "\"if the program is still starting" },
-	{ OBJECTS(LIMITED("2")) PROBED("tcp", "refused"), "warning Service s/x",
-	  "\"if the program is still starting" },
-	{ OBJECTS(LIMITED("10m")) PROBED("tcp", "ok"), "" },
 	{ OBJECTS(OWN_SLICE("", "b")) PROBED("tcp", "refused"), "warning Service s/x",
 	  "same name" },
 	{ OBJECTS(OWN_SLICE("", "a")) PROBED("tcp", "refused"), "warning Service s/x",
@@ -540,14 +492,6 @@ TEST(health, lets_no_large_ingress_hide_another)
 	found = health_judge(&a, &facts);
 	CHECK(found.count < 20);
 	CHECK_INT(findings_count(&found, FINDING_SKIPPED), 1);
-}
-
-TEST(health, guesses_nothing_from_an_unknown_message)
-{
-	for (enum message_kind kind = MESSAGE_OF_PULL; kind <= MESSAGE_OF_DAEMON; kind++) {
-		CHECK(explain_message(kind, "").text == NULL);
-		CHECK(explain_message(kind, "all is well").text == NULL);
-	}
 }
 
 TEST(health, misses_no_secret_whose_hosts_get_certificates_by_acme)
