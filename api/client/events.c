@@ -304,11 +304,16 @@ void events_emit_because(struct events *e, const struct event_about *about, cons
 	const char *name = make_name(e, about, wall_ms);
 	struct value v, source = value_object(), patch = value_object();
 	struct arena *a = &e->scratch;
+	struct event_about counted = *about;
 	struct correlated is;
 
 	if (name == NULL)
 		return;
-	correlate_step(&e->correlate, a, about, type, reason, message, wall_ms, name, &is);
+	/* Each cause is limited and combined by itself, so that a lasting one hides no new one. */
+	if (cause != NULL)
+		counted.field_path =
+			arena_printf(a, "%s\n%s", about->field_path ?: "", cause->name);
+	correlate_step(&e->correlate, a, &counted, type, reason, message, wall_ms, name, &is);
 	if (is.skip)
 		return;
 	v = event_value(a, about, type, reason, is.message, is.name, namespace_of(about));
@@ -326,13 +331,8 @@ void events_emit_because(struct events *e, const struct event_about *about, cons
 	value_set(a, &patch, "count", value_int(is.count));
 	value_set_str(a, &patch, "lastTimestamp", arena_time_text(a, wall_ms));
 	value_set_str(a, &patch, "message", is.message);
-	if (cause != NULL) {
+	if (cause != NULL)
 		annotate_cause(a, &v, value_text(BYTES_STR(cause->name)));
-		annotate_cause(a, &patch, value_text(BYTES_STR(cause->name)));
-	} else if (is.combined) {
-		/* The message is replaced, so the cause of the previous one must not stay. */
-		annotate_cause(a, &patch, value_null());
-	}
 	enqueue_event(e, namespace_of(about), is.name, &v, is.patch ? &patch : NULL);
 }
 

@@ -12,6 +12,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/status.h"
 #include "api/machinery/codec/yaml.h"
+#include "base/cause/cause.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/map.h"
@@ -428,7 +429,9 @@ static struct err *read_alias(struct reader *r, struct value *ret)
 	struct anchor *anchor = map_get(&r->anchors, BYTES_STR(name));
 
 	if (anchor == NULL)
-		return err_new(ERR_BAD_REQUEST, "yaml: unknown anchor '%s' referenced", name);
+		return err_because(
+			CAUSE(YAMLAnchorUnknown),
+			err_new(ERR_BAD_REQUEST, "yaml: unknown anchor '%s' referenced", name));
 	r->all.nodes += anchor->size.nodes;
 	r->all.bytes += anchor->size.bytes;
 	r->aliased.nodes += anchor->size.nodes;

@@ -7,8 +7,10 @@
 #include "agent/runtime/cri/translate.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/oci_grant.h"
+#include "agent/runtime/runtime_adapter.h"
 #include "agent/server/relay.h"
 #include "api/machinery/codec/json.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "tests/lib/test.h"
 
@@ -178,6 +180,39 @@ TEST(cri, a_container_that_docker_lacks_is_not_found)
 
 	CHECK_ERR(cri_read_error(gone), ERR_NOT_FOUND);
 	CHECK_ERR(cri_read_error(down), ERR_INTERNAL);
+}
+
+TEST(cri, names_in_the_messages_of_runtimes_change_no_cause)
+{
+	static const char *const names[] = { "nginx", "haproxy", "x509", "certificate", "a:403" };
+	static const char *const pulls[][2] = {
+		{ "dial tcp 10.0.0.1:443: connect: connection refused", "RegistryUnreachable" },
+		{ "proxyconnect tcp: dial tcp 10.0.0.1:1: connect: no route",
+		  "RegistryProxyFailed" },
+		{ "x509: certificate signed by unknown authority", "RegistryUntrusted" },
+		{ "not found", "ImageNotFound" },
+		{ "EOF", "" },
+	};
+	static const char *const starts[][2] = {
+		{ "executable file not found in $PATH: unknown", "CommandMissing" },
+		{ "permission denied", "CommandNotExecutable" },
+		{ "input/output error", "" },
+	};
+
+	for (size_t n = 0; n < ARRAY_SIZE(names); n++) {
+		for (size_t i = 0; i < ARRAY_SIZE(pulls); i++) {
+			scoped_free char *text = mem_printf("failed to resolve reference %s: %s",
+							    names[n], pulls[i][0]);
+
+			CHECK_STR(cause_name(runtime_pull_cause(text)), pulls[i][1]);
+		}
+		for (size_t i = 0; i < ARRAY_SIZE(starts); i++) {
+			scoped_free char *text =
+				mem_printf("exec: \"%s\": %s", names[n], starts[i][0]);
+
+			CHECK_STR(cause_name(runtime_start_cause(text)), starts[i][1]);
+		}
+	}
 }
 
 TEST(cri, a_log_outlives_its_container_in_docker)

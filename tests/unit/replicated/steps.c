@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rules of a node's step whose absence the simulation does not notice. */
+#include "agent/storage/replicated/master_adapter.h"
 #include "agent/storage/replicated/step.h"
+#include "api/machinery/status.h"
 #include "tests/lib/test.h"
 
 #define SIZE REPLICATED_BYTES_MIN
@@ -931,4 +933,15 @@ TEST(replicated_step, a_connection_of_an_earlier_release_is_renewed_while_all_co
 			  obstacle == NOTHING ? COPY_STALE : COPY_CURRENT);
 		arena_deinit(&s.arena);
 	}
+}
+
+TEST(replicated, only_a_master_that_knows_the_resource_proves_a_record_gone)
+{
+	scoped_err struct err *gone = status_not_found("tripod.io", "replicatedvolumes", "server");
+	scoped_err struct err *unknown =
+		err_new(ERR_NOT_FOUND, "the server could not find the requested resource");
+
+	CHECK(replicated_record_is_gone(gone, "server"));
+	CHECK(!replicated_record_is_gone(unknown, "server"));
+	CHECK(!replicated_record_is_gone(NULL, "server"));
 }

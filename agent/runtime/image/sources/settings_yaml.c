@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "api/machinery/codec/yaml.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #define SHOWN_BYTES_MAX ((size_t)64)
@@ -18,7 +19,7 @@ struct err *settings_parse(struct arena *a, struct bytes text, struct value *ret
 			       (int)LIMIT_REGISTRY_SETTINGS_BYTES);
 	e = yaml_parse_config_texts(a, text, ret);
 	/* That message quotes the alias, which may be a password. */
-	if (e == NULL || strstr(e->message, "unknown anchor") == NULL)
+	if (e == NULL || e->cause != CAUSE(YAMLAnchorUnknown))
 		return e;
 	err_free(e);
 	return err_new(ERR_BAD_REQUEST,
