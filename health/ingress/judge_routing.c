@@ -145,18 +145,17 @@ static bool serves_only_root(const struct judge *j, const struct value *ingress)
 /* The proxy has no search domains. */
 static bool has_short_login_url(const struct judge *j, const struct value *ingress)
 {
-	struct destinations named = { 0 };
-	struct service_name n;
+	char *url = value_cstr(j->a, metadata_annotation(ingress, INGRESS_ANNOTATIONS "auth-url"));
+	char *rest = strstr(url, "://");
+	const char *service;
 
-	destinations_find(
-		j->a,
-		value_cstr(j->a, metadata_annotation(ingress, INGRESS_ANNOTATIONS "auth-url")),
-		false, &named);
-	if (named.count == 0 || !named.items[0].is_certain ||
-	    !destination_split(j->a, named.items[0].host, &n) || n.has_svc)
+	if (rest == NULL)
 		return false;
-	return judge_find(j, "services", n.ns[0] != '\0' ? n.ns : metadata_namespace(j->a, ingress),
-			  n.service) != NULL;
+	rest += strlen("://");
+	rest[strcspn(rest, ":/?")] = '\0';
+	service = strsep(&rest, ".");
+	return judge_find(j, "services", rest ?: metadata_namespace(j->a, ingress), service) !=
+	       NULL;
 }
 
 void judge_routing(struct judge *j, const struct value *ingress)
