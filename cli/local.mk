@@ -46,6 +46,7 @@ cli_libcli_a_SOURCES = \
 	cli/cis/access.c \
 	cli/cis/controls.tbl \
 	cli/cis/files.c \
+	cli/cis/pod_security_adapter.c \
 	cli/cis/ports.c \
 	cli/cis/settings.c \
 	cli/cis/survey.c \

@@ -111,6 +111,7 @@ tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/health_cases.c \
 	tests/unit/daemon/health_cases.h \
 	tests/unit/daemon/health_pod_paths.c \
+	tests/unit/daemon/health_refusals.c \
 	tests/unit/daemon/health_sizes.c \
 	tests/unit/daemon/health_causes.c \
 	tests/unit/daemon/health_crashes.c \

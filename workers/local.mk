@@ -4,8 +4,8 @@ cli_libcli_a_SOURCES += \
 	workers/acme/cloudflare.c \
 	workers/acme/https.c \
 	workers/acme/lego.c \
-	workers/acme/lego_text.c \
-	workers/acme/lego_text.h \
+	workers/acme/lego_adapter.c \
+	workers/acme/lego_adapter.h \
 	workers/acme/order.c \
 	workers/acme/worker.h \
 	workers/diagnosis/allowed.c \
@@ -27,6 +27,7 @@ cli_libcli_a_SOURCES += \
 	workers/diagnosis/probes.c \
 	workers/diagnosis/test_container.c \
 	workers/diagnosis/test_container.h \
+	workers/helm/helm_adapter.c \
 	workers/helm/job.c \
 	workers/helm/job.h \
 	workers/helm/recovery.c \
@@ -54,8 +55,8 @@ cli_libcli_a_SOURCES += \
 	workers/volume_task/moment.c \
 	workers/volume_task/restic.c \
 	workers/volume_task/restic.h \
-	workers/volume_task/restic_text.c \
-	workers/volume_task/restic_text.h \
+	workers/volume_task/restic_adapter.c \
+	workers/volume_task/restic_adapter.h \
 	workers/volume_task/source.h \
 	workers/volume_task/task.c \
 	workers/volume_task/task.h

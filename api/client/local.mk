@@ -37,6 +37,7 @@ tests_unit_api_client_check_client_SOURCES = \
 	tests/lib/fake_clock.c \
 	tests/lib/fake_clock.h \
 	tests/unit/api_client/cache.c \
+	tests/unit/api_client/causes.c \
 	tests/unit/api_client/events.c \
 	tests/unit/api_client/known.c \
 	tests/unit/api_client/plan.c \

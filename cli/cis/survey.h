@@ -61,6 +61,8 @@ examine_fn examine_plugin, examine_static_tokens, examine_login, examine_extensi
 	examine_node_name, examine_pids, examine_seccomp, examine_network;
 /* access.c */
 examine_fn examine_authorizer, examine_grants, examine_wildcards, examine_default_accounts;
+/* Does the pod fail the check of Pod Security that the subject names? (pod_security_adapter.c) */
+bool survey_violates_standard(const struct survey *s, struct arena *a, const struct value *pod);
 /* workloads.c */
 examine_fn examine_level, examine_standard, examine_mounted_tokens, examine_secret_variables,
 	examine_isolation, examine_namespaces, examine_default_namespace;

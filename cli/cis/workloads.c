@@ -51,18 +51,9 @@ static struct err *report_pods(struct survey *s,
 	return NULL;
 }
 
-static bool violates_standard(const struct survey *s, struct arena *a, const struct value *pod)
-{
-	struct pod_security_findings found = { .arena = a };
-
-	pod_security_check((enum pod_security_level)s->number, -1, value_get(pod, "metadata"),
-			   value_get(pod, "spec"), &found);
-	return found.details[0] != '\0' && strstr(found.details, s->subject) != NULL;
-}
-
 struct err *examine_standard(struct survey *s)
 {
-	return report_pods(s, violates_standard);
+	return report_pods(s, survey_violates_standard);
 }
 
 static bool has_item_with(const struct value *list, const char *path)

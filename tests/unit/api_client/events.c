@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Events: counting, combining, dropping and sending. */
 #include "api/client/events.h"
+#include "api/client/events_cause.h"
+#include "api/machinery/tripod/causes.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 
 #include <stdio.h>
@@ -197,6 +200,32 @@ TEST(events, are_created_and_counted_up)
 	fake_client_run(&w.client, 60000);
 	CHECK_INT(fake_client_count(&w.client, "events"), 2);
 	fake_client_each(&w.client, "events", check_event, &w);
+	deinit_bench(&w);
+}
+
+static void check_cause(void *data, const char *ns, const char *name)
+{
+	struct world *w = data;
+	scoped_arena a = { 0 };
+	const struct value *e = fake_client_get(&w->client, &a, "events", ns, name);
+	const bool is_last = strstr(value_get_cstr(&a, e, "message"), "last") != NULL;
+
+	CHECK_STR(cause_name(cause_of_event(e)), is_last ? "" : "QuotaExceeded");
+}
+
+TEST(events, a_combined_event_has_the_cause_of_its_last_message)
+{
+	scoped_arena a = { 0 };
+	struct world w;
+
+	init_bench(&w);
+	for (int i = 0; i < 12; i++)
+		events_emit_because(w.events, &pod, EVENT_WARNING, "R", arena_printf(&a, "%d", i),
+				    CAUSE(QuotaExceeded));
+	events_emit(w.events, &pod, EVENT_WARNING, "R", "last");
+	fake_client_run(&w.client, 60000);
+	CHECK_INT(fake_client_count(&w.client, "events"), 10);
+	fake_client_each(&w.client, "events", check_cause, &w);
 	deinit_bench(&w);
 }
 
