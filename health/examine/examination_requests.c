@@ -11,7 +11,6 @@
 #include "base/os/system_clock.h"
 #include "daemon/client/terminal.h"
 #include "health/examine/examination.h"
-#include "health/explain.h"
 #include "health/health.h"
 
 #define REQUEST_MS    12000 /* A webhook has 10 s by default. */
@@ -167,20 +166,6 @@ static void take_log(struct arena *a, const struct value *request, struct reques
 			      value_get_bytes(request, "uid"), value_copy_deep(a, &job->reply));
 }
 
-/* Keeps the first log of a pod that has a known error. */
-static void take_complaint(struct arena *a, const struct value *request, struct request_job *job,
-			   struct value *facts)
-{
-	struct value *complaints = value_need_object(a, facts, "complaints");
-	const struct bytes uid = value_get_bytes(request, "uid");
-	scoped_free char *log = mem_text(value_bytes(&job->reply));
-	scoped_err struct err *e = job->error;
-
-	if (e == NULL && value_get_key(complaints, uid) == NULL &&
-	    explain_message(MESSAGE_OF_PROGRAM, log).text != NULL)
-		value_set_key(a, complaints, uid, value_copy_deep(a, &job->reply));
-}
-
 static void send_requests(const struct examination *x, const struct stage *stage,
 			  const struct value *requests, size_t count, struct value *facts)
 {
@@ -224,8 +209,6 @@ void examination_follow_up(const struct examination *x, struct value *facts)
 		{ JUDGEMENT_CUSTOM_LISTS, take_troubled, 1, LIST_BYTES },
 		{ JUDGEMENT_SPLIT_LISTS, take_troubled, 1, LIST_BYTES },
 		{ JUDGEMENT_LOGS, take_log, LOGS_AT_ONCE, SMALL_BYTES, .wants_text = true },
-		{ JUDGEMENT_RECENT_LOGS, take_complaint, LOGS_AT_ONCE, SMALL_BYTES,
-		  .wants_text = true },
 		{ JUDGEMENT_SECRET_READS, take_secret, SMALL_AT_ONCE, SMALL_BYTES },
 		{ JUDGEMENT_TRAFFIC, take_traffic, LISTS_AT_ONCE, LIST_BYTES },
 	};

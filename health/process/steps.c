@@ -174,7 +174,6 @@ struct value judgement_step(struct arena *a, enum judgement_step step, struct va
 		[JUDGEMENT_SPLIT_LISTS] = { health_plan_split_lists },
 		[JUDGEMENT_CUSTOM_LISTS] = { plan_custom_lists },
 		[JUDGEMENT_LOGS] = { health_plan_logs, "objects.pods" },
-		[JUDGEMENT_RECENT_LOGS] = { health_plan_recent_logs, "objects.pods" },
 		[JUDGEMENT_SECRET_READS] = { plan_secret_requests },
 		[JUDGEMENT_TRAFFIC] = { plan_traffic },
 		[JUDGEMENT_DIGEST] = { digest_services },
