@@ -40,6 +40,7 @@
 #include "daemon/memory_trim.h"
 #include "daemon/host.h"
 #include "daemon/identity.h"
+#include "daemon/order_keys.h"
 #include "daemon/order_launch.h"
 #include "daemon/client/renew.h"
 #include "daemon/order_restart.h"
@@ -457,8 +458,10 @@ static void on_wake(void *data)
 	struct daemon *d = data;
 	const uint64_t order = atomic_exchange(&d->open_order, 0);
 
-	if (order != 0)
+	if (order != 0) {
+		order_keys_save(d->config_path, &d->config);
 		order_launch_for(order);
+	}
 	if (atomic_exchange(&d->wants_renewal, false))
 		renew_certificates(d);
 }

@@ -3,6 +3,7 @@
 #include "daemon/config/config.h"
 
 #include "api/machinery/text_format.h"
+#include "base/cause/cause.h"
 #include "daemon/config/config_reader.h"
 #include "net/conn/conn.h"
 
@@ -239,7 +240,7 @@ static struct err *end_reading(struct config_reader *r)
 		arena_deinit(r->a);
 		*r->a = (struct arena){ 0 };
 	}
-	return r->errors;
+	return r->path != NULL ? err_because(CAUSE(ConfigurationInvalid), r->errors) : r->errors;
 }
 
 struct err *config_parse(const char *path, const struct value *tree, struct config *ret)

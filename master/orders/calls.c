@@ -5,6 +5,7 @@
  */
 #include <semaphore.h>
 
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "master/machines/machines.h"
 #include "master/orders/keeper.h"
@@ -91,10 +92,26 @@ static char *clean_message(struct arena *a, const char *text)
 	return copy;
 }
 
+/* A copy of bounded size, without unknown fields. NULL stays NULL. */
+static Tripod__V1__OrderProgress *clean_progress(struct arena *a,
+						 const Tripod__V1__OrderProgress *from)
+{
+	Tripod__V1__OrderProgress p = TRIPOD__V1__ORDER_PROGRESS__INIT;
+
+	if (from == NULL)
+		return NULL;
+	p.step = from->step;
+	p.trial = from->trial;
+	p.boot_id = clean_message(a, arena_printf(a, "%.64s", from->boot_id));
+	p.cause = (char *)cause_name(cause_find(BYTES_STR(from->cause)));
+	return arena_dup(a, &p, sizeof(p));
+}
+
 static struct err *answer_report(struct orders_keeper *k, struct orders_call *c)
 {
 	const Tripod__V1__Order *report = (const void *)c->request;
 	char *message = clean_message(&c->arena, report->message);
+	Tripod__V1__OrderProgress *progress = clean_progress(&c->arena, report->progress);
 	struct orders_change change = { ORDERS_KEY };
 	Tripod__V1__Orders *orders = orders_read(k->store, &c->arena, &change.revision);
 	Tripod__V1__Order *o =
@@ -102,7 +119,7 @@ static struct err *answer_report(struct orders_keeper *k, struct orders_call *c)
 
 	if (o == NULL || (report->id != 0 && report->id != o->id))
 		return err_new(ERR_NOT_FOUND, "there is no such order for this machine");
-	if (report->id != 0 && order_take_report(o, report->state, message)) {
+	if (report->id != 0 && order_take_report(o, report->state, message, progress)) {
 		change.message = &orders->base;
 		TRY(orders_write(k, &change, 1));
 	}

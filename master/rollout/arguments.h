@@ -3,7 +3,9 @@
 #ifndef MASTER_ROLLOUT_ARGUMENTS_H
 #define MASTER_ROLLOUT_ARGUMENTS_H
 
-/* Arguments of REBOOT. The first three are DONE with the boot id as their message. */
+#include "api/server/orders/progress_adapter.h"
+
+/* Arguments of REBOOT. The first three are DONE with the boot id. */
 #define REBOOT_ASK_ABLE     "able"
 #define REBOOT_ASK_REQUIRED "required"
 #define REBOOT_ASK_ALIVE    "alive"
@@ -16,24 +18,22 @@
 #define RESTART_AGENT       "agent"
 /*
  * Restarts the agent with the settings that it had before RESTART_AGENT; NEEDLESS if that changed none.
- * A worker of an earlier release takes it for a question, so success has its own message.
+ * A worker of an earlier release takes it for a question, so success has the step REVERTED.
  */
-#define RESTART_REVERT   "revert"
-#define RESTART_REVERTED "reverted"
+#define RESTART_REVERT "revert"
 
 /*
  * The dialogue about a release on trial, within the order INSTALL:
  *
  *   argument   "judge"                 "judging"  "keep on trial 1", or "return on trial 1: WHY"
- *   message              "on trial 1"
+ *   trial                1
  *
- * A verdict quotes the message, so it does not apply to the next trial after a power cut. A worker of
+ * A verdict names the trial, so it does not apply to the next trial after a power cut. A worker of
  * an earlier release ignores the argument, and such a leader neither sets nor changes it.
  */
 #define TRIAL_JUDGE   "judge"
-#define TRIAL_MESSAGE "on trial "
 #define TRIAL_JUDGING "judging"
-#define TRIAL_KEEP    "keep "
-#define TRIAL_RETURN  "return "
+#define TRIAL_KEEP    "keep on trial "
+#define TRIAL_RETURN  "return on trial "
 
 #endif

@@ -11,6 +11,7 @@
  */
 #include "api/server/orders/orders.h"
 #include "base/array.h"
+#include "base/cause/cause.h"
 #include "master/rollout/stages.h"
 
 static const char *name_receiver(struct order_name name)
@@ -112,6 +113,16 @@ bool step_is_new_order(const struct step *s, const Tripod__V1__Order *o)
 	return o->id >= s->facts->first_id && o->id < s->next_id;
 }
 
+const char *step_describe_failure(const struct step *s, const Tripod__V1__Order *o)
+{
+	const char *name = order_progress(o).cause;
+	const struct cause *cause = cause_find(BYTES_STR(name));
+
+	if (cause == NULL || cause->fault != FAULT_OF_MACHINE)
+		return o->message;
+	return arena_printf(s->a, "%s (%s)", o->message, cause->remedy);
+}
+
 /* The machine at which the plan has stopped must be repaired, or the fault would reach the next. */
 static void give_up_asking(struct step *s, struct rollout_machine *m, const char *why)
 {
@@ -128,7 +139,7 @@ bool step_has_answer(struct step *s, struct rollout_machine *m, const Tripod__V1
 	if (step_is_new_order(s, o))
 		return false;
 	if (!order_is_open(o))
-		give_up_asking(s, m, o->message);
+		give_up_asking(s, m, step_describe_failure(s, o));
 	else if (!step_is_up(s, m) && step_has_waited(s, WAIT_RECONNECT))
 		give_up_asking(s, m, "it is not ready");
 	else if (step_has_waited(s, WAIT_ANSWER))

@@ -88,7 +88,7 @@ void reboot_ask(struct step *s, struct rollout_machine *m)
 		step_move(s, m, STAGE_NEEDLESS);
 		return;
 	}
-	m->boot_id = arena_printf(s->a, "%.64s", o->message);
+	m->boot_id = arena_printf(s->a, "%.64s", order_progress(o).boot_id);
 	step_move_on(s, m);
 }
 
@@ -197,7 +197,7 @@ void reboot_change(struct step *s, struct rollout_machine *m)
 	else if (o->state == ORDER(DONE))
 		step_move_on(s, m);
 	else
-		step_fail(s, m, o->message);
+		step_fail(s, m, step_describe_failure(s, o));
 }
 
 /* A master sees a new order only once it has applied the log up to it. */
@@ -211,7 +211,7 @@ static void await_member(struct step *s, struct rollout_machine *m)
 		return;
 	}
 	m->message = "";
-	if (m->node[0] != '\0' && strcmp(o->message, s->facts->node.boot_id) != 0)
+	if (m->node[0] != '\0' && strcmp(order_progress(o).boot_id, s->facts->node.boot_id) != 0)
 		m->message = arena_printf(
 			s->a, "it has rebooted, but master %s is on another machine", m->member);
 	step_move_on(s, m);

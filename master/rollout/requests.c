@@ -178,11 +178,14 @@ static void add_reboot_machine(struct arena *a, Tripod__V1__RebootPlan *plan,
 	plan->machine[plan->n_machine++] = arena_dup(a, &m, sizeof(m));
 }
 
+/* A dry run changes nothing, and its command may have been interrupted, so it can be replaced. */
 static struct err *check_idle(struct store *s, struct arena *a, const struct rollout *last)
 {
 	const struct rollout_words *words = &rollout_words[last->kind];
 	const char *owner = orders_read(s, a, NULL)->owner;
 
+	if (last->is_dry_run && (owner[0] == '\0' || strcmp(owner, rollout_owner(last)) == 0))
+		return NULL;
 	if (last->state == ROLLOUT_STOPPED)
 		return err_new(ERR_CONFLICT,
 			       "earlier %s have stopped (%s): run '%s resume' or '%s cancel'",
@@ -265,14 +268,21 @@ struct err *rollout_answer_reboot(struct orders_keeper *k, struct orders_call *c
 {
 	const Tripod__V1__RebootRequest *request = (const void *)c->request;
 	struct stored_rollout stored = rollout_read(k->store, &c->arena, SLOT_REBOOTS_AND_RESTARTS);
-	struct orders_change change;
+	struct orders_change changes[] = { { 0 }, { ORDERS_KEY } };
+	Tripod__V1__Orders *orders = orders_read(k->store, &c->arena, &changes[1].revision);
+	const uint64_t former_id = stored.plan.id;
 
 	c->reply = stored.message;
 	if (request->verb == REBOOT_VERB(GET))
 		return NULL;
 	TRY(change_reboots(k->store, &c->arena, request, system_wall_s(), &stored));
-	change = rollout_change(&c->arena, &stored);
-	return orders_write(k, &change, 1);
+	changes[0] = rollout_change(&c->arena, &stored);
+	if (stored.plan.id == former_id || strcmp(orders->owner, rollout_owner(&stored.plan)) != 0)
+		return orders_write(k, changes, 1);
+	/* The answers to the replaced dry run may be outdated. */
+	orders->n_order = 0;
+	changes[1].message = &orders->base;
+	return orders_write(k, changes, 2);
 }
 
 void rollout_start_window(struct store *s, struct arena *a, int64_t now_s,
@@ -282,6 +292,8 @@ void rollout_start_window(struct store *s, struct arena *a, int64_t now_s,
 	Tripod__V1__RebootRequest request = TRIPOD__V1__REBOOT_REQUEST__INIT;
 	scoped_err struct err *refusal = NULL;
 
+	if (rollout_is_active(&stored->plan))
+		return;
 	if (delayed_from_s <= now_s && delayed_from_s > now_s - WINDOW_AGAIN_S)
 		return;
 	request.verb = REBOOT_VERB(START);

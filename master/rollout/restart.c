@@ -18,14 +18,21 @@ static struct order_name name_order(const struct rollout_machine *m, bool is_for
 	return (struct order_name){ m, is_for_member, ACTION(RESTART), argument };
 }
 
-static void note_answer(struct step *s, struct rollout_machine *m, const Tripod__V1__Order *o)
+/* Shows each pending setting once, also if both daemons have it. */
+static void note_answer(struct step *s, struct rollout_machine *m, const Tripod__V1__Order *o,
+			struct value *shown)
 {
-	if (o->state == ORDER(NEEDLESS) || o->message[0] == '\0')
-		return;
-	if (m->message[0] == '\0')
-		m->message = arena_printf(s->a, "for %.250s", o->message);
-	else if (strstr(m->message, o->message) == NULL)
-		m->message = arena_printf(s->a, "%s, %.250s", m->message, o->message);
+	char *rest = arena_printf(s->a, "%.250s", o->message);
+
+	while (rest != NULL && o->state != ORDER(NEEDLESS)) {
+		const char *name = strsep(&rest, ", ");
+
+		if (name[0] == '\0' || value_list_has(shown, BYTES_STR(name)))
+			continue;
+		m->message = value_empty(shown) ? arena_printf(s->a, "for %s", name)
+						: arena_printf(s->a, "%s, %s", m->message, name);
+		value_append(s->a, shown, value_str(name));
+	}
 }
 
 void restart_ask(struct step *s, struct rollout_machine *m)
@@ -33,6 +40,7 @@ void restart_ask(struct step *s, struct rollout_machine *m)
 	const char *question =
 		s->plan->takes_only_required ? RESTART_ASK_PENDING : RESTART_ASK_ABLE;
 	const Tripod__V1__Order *member = NULL, *agent = NULL;
+	struct value shown = value_list();
 
 	if (m->member[0] != '\0')
 		member = step_need_order(s, name_order(m, true, question));
@@ -45,9 +53,9 @@ void restart_ask(struct step *s, struct rollout_machine *m)
 	m->spares_member = member == NULL || member->state == ORDER(NEEDLESS);
 	m->spares_agent = agent == NULL || agent->state == ORDER(NEEDLESS);
 	if (member != NULL)
-		note_answer(s, m, member);
+		note_answer(s, m, member, &shown);
 	if (agent != NULL)
-		note_answer(s, m, agent);
+		note_answer(s, m, agent, &shown);
 	if (!m->spares_member || !m->spares_agent)
 		step_move_on(s, m);
 	else if (m == s->plan->turn.machine && !s->plan->is_dry_run)
@@ -105,7 +113,7 @@ static bool follow_daemon(struct step *s, struct rollout_machine *m, const Tripo
 	else if (o->state == ORDER(TAKEN))
 		step_wait(s, m, WAIT_STEP, "its agent has not returned");
 	else if (o->state != ORDER(DONE))
-		step_fail(s, m, o->message);
+		step_fail(s, m, step_describe_failure(s, o));
 	return o->state == ORDER(DONE);
 }
 
@@ -164,7 +172,7 @@ static const char *describe_reversion(struct arena *a, const Tripod__V1__Order *
 		return "its agent has no earlier settings to return to";
 	if (o->state != ORDER(DONE))
 		return arena_printf(a, "its agent keeps the new settings: %s", o->message);
-	if (strcmp(o->message, RESTART_REVERTED) != 0)
+	if (order_progress(o).step != ORDER_STEP(REVERTED))
 		return "its agent keeps the new settings, since its Tripod is older";
 	return "its agent has returned to its earlier settings";
 }

@@ -78,6 +78,8 @@ void step_drop_orders(struct step *s, const struct rollout_machine *m);
 /* Of the order that the machine keeps; NONE if there is none. */
 Tripod__V1__Order__Action step_action_of(const struct step *s, const struct rollout_machine *m);
 bool step_is_new_order(const struct step *s, const Tripod__V1__Order *o);
+/* The order's message, and the remedy if the machine is at fault. */
+const char *step_describe_failure(const struct step *s, const Tripod__V1__Order *o);
 /* For STAGE_ASKING: skips a machine that has failed, is down or is silent. True: the order is done. */
 bool step_has_answer(struct step *s, struct rollout_machine *m, const Tripod__V1__Order *o);
 void step_assert_orders(const struct step *s);

@@ -45,7 +45,7 @@ static bool follow_order(struct step *s, struct rollout_machine *m, const Tripod
 		m->message = o->message;
 		step_move(s, m, STAGE_DONE);
 	} else if (o->state != ORDER(DONE)) {
-		step_fail(s, m, o->message);
+		step_fail(s, m, step_describe_failure(s, o));
 	} else {
 		m->message = o->message;
 		return true;
@@ -145,10 +145,12 @@ static bool starts_with(const char *text, const char *prefix)
 
 static bool awaits_verdict(const struct step *s, const Tripod__V1__Order *o)
 {
-	if (o->state != ORDER(TAKEN) || !starts_with(o->message, TRIAL_MESSAGE))
+	const unsigned trial = order_progress(o).trial;
+
+	if (o->state != ORDER(TAKEN) || trial == 0)
 		return false;
-	return strcmp(o->argument, arena_printf(s->a, TRIAL_KEEP "%s", o->message)) != 0 &&
-	       !starts_with(o->argument, arena_printf(s->a, TRIAL_RETURN "%s:", o->message));
+	return strcmp(o->argument, arena_printf(s->a, TRIAL_KEEP "%u", trial)) != 0 &&
+	       !starts_with(o->argument, arena_printf(s->a, TRIAL_RETURN "%u:", trial));
 }
 
 static void move_with_order(struct step *s, struct rollout_machine *m, enum rollout_stage to,
@@ -202,11 +204,12 @@ void upgrade_verify(struct step *s, struct rollout_machine *m)
 	switch (gate_judge(s, m, &why)) {
 	case GATE_OPEN:
 		move_with_order(s, m, STAGE_CHANGING,
-				arena_printf(s->a, TRIAL_KEEP "%s", o->message));
+				arena_printf(s->a, TRIAL_KEEP "%u", order_progress(o).trial));
 		break;
 	case GATE_SHUT:
 		move_with_order(s, m, STAGE_CHANGING,
-				arena_printf(s->a, TRIAL_RETURN "%s: %.400s", o->message, why));
+				arena_printf(s->a, TRIAL_RETURN "%u: %.400s",
+					     order_progress(o).trial, why));
 		break;
 	case GATE_WAITS:
 		break;

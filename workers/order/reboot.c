@@ -17,9 +17,8 @@
 #include "daemon/config/config.h"
 #include "master/rollout/arguments.h"
 
-#define POLL_MS      2000
-#define COMMAND_MS   600000
-#define COMMAND_DONE "rebooting" /* Tells a later worker of the same boot. */
+#define POLL_MS    2000
+#define COMMAND_MS 600000
 
 /* From the file alone: nothing that a master sends may choose a command of root. */
 static struct err *read_keys(struct order_worker *w, const char **ret_command,
@@ -62,14 +61,14 @@ static struct err *reboot_machine(struct order_worker *w, const char *command)
 	scoped_buf output = { 0 };
 	int status = 0;
 
-	if (strcmp(w->order->message, COMMAND_DONE) != 0)
+	if (w->progress.step != ORDER_STEP(REQUESTED))
 		TRY(program_run((struct program){ argv, .timeout_ms = COMMAND_MS }, &output,
 				&status));
 	if (status != 0 && status < 128)
 		return err_new(ERR_UNAVAILABLE, "the reboot command has failed with status %d: %s",
 			       status, arena_text(w->a, buf_bytes(&output)));
 	for (;; request_pause(POLL_MS)) {
-		struct err *e = order_report(w, COMMAND_DONE);
+		struct err *e = order_report_request(w, REBOOT_REQUESTED);
 
 		if (e != NULL && e->code == ERR_NOT_FOUND) /* The order was withdrawn. */
 			return e;
@@ -83,6 +82,7 @@ struct err *reboot_action(struct order_worker *w)
 	const char *argument = w->order->argument, *command = "", *sentinel = "";
 	const bool is_reboot = bytes_has_prefix(BYTES_STR(argument), BYTES_STR(REBOOT_END_BOOT));
 
+	w->progress.boot_id = (char *)boot_id;
 	if (strcmp(argument, REBOOT_ASK_ALIVE) == 0) {
 		w->order->message = (char *)boot_id;
 		return NULL;

@@ -21,7 +21,6 @@
 #include "daemon/order_restart.h"
 #include "master/rollout/arguments.h"
 
-#define ASKED           "restarting" /* Tells a later worker that the file was created. */
 #define POLL_MS         500
 #define NAMES_BYTES_MAX 4096
 
@@ -58,7 +57,7 @@ static const char *read_pending(struct arena *a, const char *dir)
 
 static bool has_asked(const struct order_worker *w)
 {
-	return strcmp(w->order->message, ASKED) == 0;
+	return w->progress.step == ORDER_STEP(REQUESTED);
 }
 
 /* NOT_FOUND: the order was withdrawn before the daemon returned. */
@@ -69,7 +68,7 @@ static struct err *restart_daemon(struct order_worker *w, const char *dir)
 	if (!has_asked(w) && mknod(file, S_IFREG | 0600, 0) != 0 && errno != EEXIST)
 		return err_errno(errno, "cannot create %s", file);
 	for (; access(file, F_OK) == 0; request_pause(POLL_MS)) {
-		struct err *e = order_report(w, ASKED);
+		struct err *e = order_report_request(w, RESTART_REQUESTED);
 
 		if (e != NULL && e->code == ERR_NOT_FOUND) {
 			unlink(file);
@@ -105,6 +104,7 @@ static struct err *revert_agent(struct order_worker *w, const char *dir)
 	TRY(e);
 	TRY(restart_daemon(w, dir));
 	w->order->message = (char *)RESTART_REVERTED;
+	w->progress.step = ORDER_STEP(REVERTED);
 	return NULL;
 }
 

@@ -17,15 +17,18 @@
 #define SLACK_S     300 /* Beyond the leader's own limit, for an examination and an election. */
 
 /* *ret_argument stays as it is if no master answers. NOT_FOUND: the order was withdrawn. */
-static struct err *report_trial(struct order_worker *w, struct arena *a, const char *message,
+static struct err *report_trial(struct order_worker *w, struct arena *a, long trial,
 				const char **ret_argument)
 {
 	Tripod__V1__Order report = TRIPOD__V1__ORDER__INIT, *reply = NULL;
+	Tripod__V1__OrderProgress progress = TRIPOD__V1__ORDER_PROGRESS__INIT;
 	struct err *e;
 
 	report.id = w->order->id;
 	report.state = w->order->state;
-	report.message = (char *)message;
+	report.message = arena_printf(a, TRIAL_MESSAGE "%ld", trial);
+	progress.trial = (uint32_t)trial;
+	report.progress = &progress;
 	e = order_call(w, "Report", &report.base, a, &reply);
 	if (e == NULL)
 		*ret_argument = reply->argument;
@@ -37,9 +40,8 @@ static struct err *report_trial(struct order_worker *w, struct arena *a, const c
 
 struct err *verdict_await(struct order_worker *w, long trial)
 {
-	const char *message = arena_printf(w->a, TRIAL_MESSAGE "%ld", trial);
-	const char *keep = arena_printf(w->a, TRIAL_KEEP "%s", message);
-	const char *go_back = arena_printf(w->a, TRIAL_RETURN "%s: ", message);
+	const char *keep = arena_printf(w->a, TRIAL_KEEP "%ld", trial);
+	const char *go_back = arena_printf(w->a, TRIAL_RETURN "%ld: ", trial);
 	const uint64_t limit_s = (uint64_t)w->order->target->timeout_s + SLACK_S;
 	const uint64_t deadline_ms = system_monotonic_ms() + limit_s * 1000;
 	unsigned ignored = 0;
@@ -50,7 +52,7 @@ struct err *verdict_await(struct order_worker *w, long trial)
 		const char *argument = "";
 		scoped_arena a = { 0 };
 
-		TRY(report_trial(w, &a, message, &argument));
+		TRY(report_trial(w, &a, trial, &argument));
 		if (strcmp(argument, keep) == 0)
 			return NULL;
 		if (bytes_has_prefix(BYTES_STR(argument), BYTES_STR(go_back)))

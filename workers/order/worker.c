@@ -17,12 +17,15 @@
 #include <unistd.h>
 
 #include "agent/node/session/masters_file.h"
+#include "api/server/orders/progress_adapter.h"
 #include "api/server/orders/service.h"
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "base/log.h"
 #include "base/release.h"
 #include "daemon/client/endpoint.h"
 #include "daemon/client/masters.h"
+#include "daemon/order_keys.h"
 #include "workers/order/reboot.h"
 #include "workers/order/restart.h"
 #include "workers/order/upgrade.h"
@@ -91,7 +94,7 @@ static struct err *call_as_node(struct order_worker *w, const struct exchange *x
 	struct err *e;
 	size_t count;
 
-	TRY(config_agent_load(w->config, &c));
+	TRY(order_keys_load(w->config, &c));
 	count = masters_file_read(arena_printf(x->a, "%s/masters", c.dir), saved, 0,
 				  ARRAY_SIZE(saved));
 	for (size_t i = 0; i < count; i++)
@@ -120,7 +123,8 @@ struct err *order_call(struct order_worker *w, const char *method, const Protobu
 	return w->member ? call_as_member(w, &x) : call_as_node(w, &x);
 }
 
-struct err *order_report(struct order_worker *w, const char *message)
+static struct err *send_report(struct order_worker *w, const char *message,
+			       Tripod__V1__OrderProgress progress)
 {
 	Tripod__V1__Order report = TRIPOD__V1__ORDER__INIT, *reply;
 	scoped_arena a = { 0 };
@@ -128,23 +132,47 @@ struct err *order_report(struct order_worker *w, const char *message)
 	report.id = w->order->id;
 	report.state = w->order->state;
 	report.message = (char *)message;
+	report.progress = &progress;
 	return order_call(w, "Report", &report.base, &a, &reply);
+}
+
+struct err *order_report(struct order_worker *w, const char *message)
+{
+	return send_report(w, message, (Tripod__V1__OrderProgress)TRIPOD__V1__ORDER_PROGRESS__INIT);
+}
+
+struct err *order_report_request(struct order_worker *w, const char *message)
+{
+	Tripod__V1__OrderProgress progress = TRIPOD__V1__ORDER_PROGRESS__INIT;
+
+	progress.step = ORDER_STEP(REQUESTED);
+	return send_report(w, message, progress);
 }
 
 /* ---- orders ---- */
 
+static struct err *call_action(struct order_worker *w)
+{
+	const size_t action = w->order->action;
+	bool is_master;
+
+	if (action >= ARRAY_SIZE(actions) || actions[action] == NULL)
+		return err_new(ERR_UNIMPLEMENTED, "its Tripod does not know this order");
+	/* Every kind of rollout ends the daemon, which could not start again. */
+	TRY(config_check(w->config, &is_master));
+	return actions[action](w);
+}
+
 static void run_action(struct order_worker *w)
 {
 	Tripod__V1__Order *o = w->order;
-	order_action *action = (size_t)o->action < ARRAY_SIZE(actions) ? actions[o->action] : NULL;
-	scoped_err struct err *e =
-		action != NULL ? action(w)
-			       : err_new(ERR_UNIMPLEMENTED, "its Tripod does not know this order");
+	scoped_err struct err *e = call_action(w);
 
 	if (e != NULL) {
 		log_error("an order has failed", LOG_ERR(e));
 		o->state = TRIPOD__V1__ORDER__STATE__FAILED;
 		o->message = arena_strdup(w->a, e->message);
+		w->progress.cause = (char *)cause_name(e->cause);
 	} else if (o->state == TRIPOD__V1__ORDER__STATE__TAKEN) {
 		o->state = TRIPOD__V1__ORDER__STATE__DONE;
 	}
@@ -157,11 +185,12 @@ static struct err *run_order(struct order_worker *w)
 	struct err *e;
 
 	TRY(order_call(w, "Report", &question.base, w->a, &w->order));
+	w->progress = order_progress(w->order);
 	w->order->state = TRIPOD__V1__ORDER__STATE__TAKEN;
-	TRY(order_report(w, w->order->message));
+	TRY(send_report(w, w->order->message, w->progress));
 	run_action(w);
 	do
-		e = order_report(w, w->order->message);
+		e = send_report(w, w->order->message, w->progress);
 	while (request_is_unanswered(e) && wait_retry(&wait, e));
 	return e;
 }
@@ -219,6 +248,7 @@ int order_worker_main(char **args)
 		request_pause(PAUSE_MS);
 	if (e != NULL && e->code != ERR_NOT_FOUND)
 		log_warn("cannot reach the masters about an order", LOG_ERR(e));
+	order_keys_remove(w.config);
 	unlink(lock);
 	return 0;
 }

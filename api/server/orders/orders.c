@@ -2,6 +2,8 @@
 /* io: reads orders from the store's memory, and builds the transactions that change them. */
 #include "api/server/orders/orders.h"
 
+#include "api/server/orders/progress_adapter.h"
+
 #define REPORTS_MAX 500 /* A download makes up to 100 for each architecture. */
 
 void *orders_unpack(struct arena *a, const ProtobufCMessageDescriptor *type, struct bytes packed)
@@ -51,15 +53,29 @@ Tripod__V1__Orders *orders_read(struct store *s, struct arena *a, int64_t *ret_r
 	return orders;
 }
 
-bool order_take_report(Tripod__V1__Order *o, Tripod__V1__Order__State state, char *message)
+static bool has_news(const Tripod__V1__Order *o, const char *message,
+		     const Tripod__V1__OrderProgress *progress)
+{
+	const Tripod__V1__OrderProgress last = order_progress(o);
+
+	if (progress != NULL && (progress->step != last.step || progress->trial != last.trial))
+		return true;
+	return strcmp(o->message, message) != 0;
+}
+
+bool order_take_report(Tripod__V1__Order *o, Tripod__V1__Order__State state, char *message,
+		       Tripod__V1__OrderProgress *progress)
 {
 	if (state == TRIPOD__V1__ORDER__STATE__GIVEN)
 		return false;
-	if (state == o->state && (o->reports >= REPORTS_MAX || strcmp(o->message, message) == 0))
+	if (state == o->state && (o->reports >= REPORTS_MAX || !has_news(o, message, progress)))
 		return false;
 	o->state = state;
 	o->message = message;
 	o->reports++;
+	o->progress = progress;
+	if (progress != NULL)
+		progress->report = o->reports;
 	return true;
 }
 

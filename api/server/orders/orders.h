@@ -34,8 +34,10 @@ static inline bool order_is_open(const Tripod__V1__Order *o)
 /*
  * Applies a machine's report to its open order, and returns whether that has changed. Each change is a write
  * that makes the owner decide again, so their number is bounded. The end of the order always counts.
+ * The order borrows message and progress, which is NULL from an earlier worker.
  */
-bool order_take_report(Tripod__V1__Order *o, Tripod__V1__Order__State state, char *message);
+bool order_take_report(Tripod__V1__Order *o, Tripod__V1__Order__State state, char *message,
+		       Tripod__V1__OrderProgress *progress);
 Tripod__V1__Order *orders_find_open(const Tripod__V1__Orders *orders, const char *machine,
 				    bool member);
 uint64_t orders_open_id(struct store *s, const char *machine, bool member); /* 0: none. */

@@ -121,7 +121,8 @@ static void draw_reports(struct rng *rng, Tripod__V1__Orders *orders)
 
 		if (order_is_open(orders->order[i]))
 			(void)order_take_report(orders->order[i], state,
-						(char *)(rng_chance(rng, 500) ? "on trial 1" : ""));
+						(char *)(rng_chance(rng, 500) ? "on trial 1" : ""),
+						NULL);
 	}
 }
 

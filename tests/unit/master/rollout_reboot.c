@@ -7,6 +7,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/input/time_window.h"
 #include "api/server/orders/orders.h"
+#include "api/server/orders/progress_adapter.h"
 #include "health/finding.h"
 #include "master/rollout/examiner.h"
 #include "master/rollout/formats.h"
@@ -219,18 +220,39 @@ TEST(reboots, a_flapping_node_stops_them)
 	CHECK_STR(orders.owner, "");
 }
 
+TEST(orders, the_message_counts_only_after_an_earlier_release_has_handled_it)
+{
+	Tripod__V1__OrderProgress none = TRIPOD__V1__ORDER_PROGRESS__INIT, first = none;
+	Tripod__V1__Order o = TRIPOD__V1__ORDER__INIT;
+
+	o.action = ACTION(INSTALL);
+	first.trial = 1;
+	CHECK(order_take_report(&o, ORDER(TAKEN), (char *)"on trial 7", &none));
+	CHECK_INT(order_progress(&o).trial, 0);
+	CHECK(order_take_report(&o, ORDER(TAKEN), o.message, &first));
+	CHECK_INT(order_progress(&o).trial, 1);
+	/* An earlier master keeps the field that it does not know. */
+	o.message = (char *)"on trial 2";
+	o.reports++;
+	CHECK_INT(order_progress(&o).trial, 2);
+	CHECK(order_take_report(&o, ORDER(TAKEN), (char *)"restarting", NULL));
+	CHECK_INT(order_progress(&o).trial, 0);
+	o.action = ACTION(RESTART);
+	CHECK_INT(order_progress(&o).step, ORDER_STEP(REQUESTED));
+}
+
 TEST(orders, a_flood_of_reports_causes_few_writes)
 {
 	Tripod__V1__Order o = TRIPOD__V1__ORDER__INIT;
 	int writes = 0;
 
 	for (int i = 0; i < 2000; i++) {
-		writes += order_take_report(&o, ORDER(TAKEN), arena_printf(&arena, "%d", i));
-		CHECK(!order_take_report(&o, ORDER(TAKEN), o.message));
-		CHECK(!order_take_report(&o, ORDER(GIVEN), o.message));
+		writes += order_take_report(&o, ORDER(TAKEN), arena_printf(&arena, "%d", i), NULL);
+		CHECK(!order_take_report(&o, ORDER(TAKEN), o.message, NULL));
+		CHECK(!order_take_report(&o, ORDER(GIVEN), o.message, NULL));
 	}
 	CHECK_INT(writes, 500);
-	CHECK(order_take_report(&o, ORDER(FAILED), (char *)"no space"));
+	CHECK(order_take_report(&o, ORDER(FAILED), (char *)"no space", NULL));
 	CHECK_STR(o.message, "no space");
 }
 

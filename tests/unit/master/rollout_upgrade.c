@@ -190,7 +190,7 @@ static Tripod__V1__Order__State continue_trial(struct cluster *c, struct model *
 					       Tripod__V1__Order *o)
 {
 	const char *question = arena_printf(&c->a, TRIAL_MESSAGE "%u", m->trial_count);
-	const char *go_back = arena_printf(&c->a, TRIAL_RETURN "%s: ", question);
+	const char *go_back = arena_printf(&c->a, TRIAL_RETURN "%u: ", m->trial_count);
 
 	m->trial_ticks++;
 	if (is_down(m))
@@ -201,7 +201,7 @@ static Tripod__V1__Order__State continue_trial(struct cluster *c, struct model *
 		return ORDER(FAILED);
 	}
 	if (m->asks_no_verdict || o->argument[0] == '\0' ||
-	    strcmp(o->argument, arena_printf(&c->a, TRIAL_KEEP "%s", question)) == 0) {
+	    strcmp(o->argument, arena_printf(&c->a, TRIAL_KEEP "%u", m->trial_count)) == 0) {
 		m->is_on_trial = false;
 		m->is_new = true;
 		return ORDER(DONE);
