@@ -182,6 +182,7 @@ void machine_state(struct machine *m, struct node_state *ret)
 	else if (!m->images_ready)
 		ret->not_ready = "the provided images are being imported";
 	ret->setup_missing = setup_message(&m->setup, &m->state);
+	ret->setup_causes = setup_causes(&m->setup, &m->state);
 	if (m->ingress != NULL && ingress_closed_ports(m->ingress) != NULL)
 		ret->closed_proxy_ports = arena_strdup(&m->state, ingress_closed_ports(m->ingress));
 	ret->set_aside = agent_pods_set_aside(m->pods, &m->state);

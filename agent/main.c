@@ -574,12 +574,12 @@ struct err *agent_main(const struct daemon_options *options)
 	struct daemon *d;
 	struct err *e;
 
-	TRY(follow_agent_address(options->config));
+	TRY(daemon_log_end(follow_agent_address(options->config)));
 	d = NEW(struct daemon);
 	e = config_agent_load(options->config, &d->config);
 	if (e != NULL) {
 		free(d);
-		return e;
+		return daemon_log_end(e);
 	}
 	d->config_path = options->config;
 	sem_init(&d->opened, 0, 0);
@@ -598,5 +598,5 @@ struct err *agent_main(const struct daemon_options *options)
 	if (e == NULL)
 		e = run_until_signal(d, &end);
 	stop_agent(d);
-	return end == DAEMON_RESTARTS ? daemon_restart("agent", options) : e;
+	return end == DAEMON_RESTARTS ? daemon_restart("agent", options) : daemon_log_end(e);
 }

@@ -15,6 +15,8 @@ base_libbase_a_SOURCES = \
 	base/cause/cause.c \
 	base/cause/cause.h \
 	base/cause/causes.tbl \
+	base/cause/daemon_error.c \
+	base/cause/daemon_error.h \
 	base/cause/machines.tbl \
 	base/cause/match.c \
 	base/cause/match.h \

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/cause/cause.h"
+#include "base/cause/daemon_error.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/panic.h"
@@ -51,7 +53,12 @@ void assert_fail(const char *file, int line, const char *condition)
 
 void fatal(struct err *e)
 {
-	log_error("fatal error", LOG_STR("code", err_code_name(e->code)), LOG_ERR(e));
+	const struct cause *cause = cause_of_daemon_error(e);
+
+	if (cause == NULL && e->code == ERR_CORRUPT)
+		cause = CAUSE(DataDamaged);
+	log_error("fatal error", LOG_STR("code", err_code_name(e->code)), LOG_ERR(e),
+		  LOG_STR("cause", cause_name(cause)));
 	fflush(stderr);
 	trace_dump(STDERR_FILENO);
 	_exit(FATAL_STATUS);

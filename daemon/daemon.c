@@ -18,6 +18,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/cause/cause.h"
+#include "base/cause/daemon_error.h"
 #include "base/os/broker.h"
 #include "base/progress.h"
 #include "base/os/system_clock.h"
@@ -248,4 +250,13 @@ bool daemon_certificates_reload(struct tls *const *contexts, size_t n)
 		err_free(e);
 	}
 	return all;
+}
+
+struct err *daemon_log_end(struct err *e)
+{
+	const struct cause *cause = e != NULL ? cause_of_daemon_error(e) : NULL;
+
+	if (cause != NULL)
+		log_error("ending", LOG_STR("cause", cause->name));
+	return e;
 }

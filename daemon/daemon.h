@@ -22,6 +22,8 @@ struct daemon_options {
  */
 void daemon_process_init(const struct daemon_options *options, const char *log_format,
 			 const char *log_level);
+/* Returns e, which may be NULL. Logs its cause for doctor, before the command prints its message. */
+struct err *daemon_log_end(struct err *e) MUST_CHECK;
 /* "debug", "info", "warn", "error". Returns false for another text. */
 bool daemon_log_level_parse(const char *text, enum log_level *ret);
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "data"
+#include "base/cause/cause.h"
 #include "base/os/broker.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
@@ -36,10 +37,12 @@ static struct err *check_format(const char *dir, int newest, struct buf *text)
 			       "the file *.format there is damaged, copy it from another machine "
 			       "of the cluster, or move it away",
 			       dir);
-	return err_new(ERR_CONFLICT,
-		       "the data in '%s' has format %ld, and this version supports up to %d: start "
-		       "the version that wrote it, or a later one; nothing was changed",
-		       dir, format, newest);
+	return err_because(CAUSE(DataTooNew),
+			   err_new(ERR_CONFLICT,
+				   "the data in '%s' has format %ld, and this version supports up "
+				   "to %d: start "
+				   "the version that wrote it, or a later one; nothing was changed",
+				   dir, format, newest));
 }
 
 /* Every version writes a positive number and a newline. */
@@ -101,11 +104,15 @@ struct err *data_dir_mark_encrypted(const char *dir)
 static struct err *check_owner(const char *dir, const struct stat *st)
 {
 	if (st->st_uid != geteuid())
-		return err_new(ERR_FORBIDDEN, "the data directory '%s' belongs to another user",
-			       dir);
+		return err_because(CAUSE(DataDirectoryUnsafe),
+				   err_new(ERR_FORBIDDEN,
+					   "the data directory '%s' belongs to another user", dir));
 	if ((st->st_mode & S_ISVTX) != 0)
-		return err_new(ERR_FORBIDDEN,
-			       "'%s' is writable by all users: use a separate data directory", dir);
+		return err_because(
+			CAUSE(DataDirectoryUnsafe),
+			err_new(ERR_FORBIDDEN,
+				"'%s' is writable by all users: use a separate data directory",
+				dir));
 	return NULL;
 }
 

@@ -13,6 +13,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "base/os/broker.h"
 #include "base/encoding.h"
 #include "base/os/file.h"
@@ -102,9 +103,11 @@ struct err *identity_check_certificate(const char *cert)
 	}
 	if (now_s >= names.not_after_s) {
 		format_time(names.not_after_s, limit);
-		return err_new(ERR_CONFLICT,
-			       "'%s' expired at %s, and the clock of this machine is at %s", cert,
-			       limit, now);
+		return err_because(
+			CAUSE(OwnCertificateOutOfDate),
+			err_new(ERR_CONFLICT,
+				"'%s' expired at %s, and the clock of this machine is at %s", cert,
+				limit, now));
 	}
 	return NULL;
 }
@@ -128,10 +131,12 @@ static struct err *check_clock(void)
 	if (now_s >= CLOCK_MIN_S)
 		return NULL;
 	format_time(now_s, now);
-	return err_new(ERR_CONFLICT,
-		       "the clock of this machine is at %s: correct it first, because certificates "
-		       "issued now would already have expired",
-		       now);
+	return err_because(CAUSE(OwnCertificateOutOfDate),
+			   err_new(ERR_CONFLICT,
+				   "the clock of this machine is at %s: correct it first, because "
+				   "certificates "
+				   "issued now would already have expired",
+				   now));
 }
 
 static struct err *make_authority(const char *pki, const char *name, const char *common_name)

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/cause/cause.h"
 #include "base/encoding.h"
 #include "base/os/file.h"
 #include "base/ip.h"
@@ -256,7 +257,9 @@ struct err *own_address_interface(const char *address, char ret[IF_NAMESIZE])
 	}
 	freeifaddrs(list);
 	return ret[0] != '\0' ? NULL
-			      : err_new(ERR_NOT_FOUND, "this machine has no address '%s'", address);
+			      : err_because(CAUSE(MachineAddressLost),
+					    err_new(ERR_NOT_FOUND,
+						    "this machine has no address '%s'", address));
 }
 
 struct err *own_address_check(struct arena *a, const char **address)

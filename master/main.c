@@ -9,7 +9,7 @@
 #include "master/master.h"
 #include "master/privileges/drop.h"
 
-struct err *master_main(struct daemon_options options)
+static struct err *start_master(struct daemon_options options)
 {
 	order_launch_init("master", options.config);
 	TRY(privileges_resume(&options));
@@ -18,4 +18,9 @@ struct err *master_main(struct daemon_options options)
 	TRY(privileges_drop(&options));
 	TRY(readmission_wait_as_witness(options.config));
 	return master_run(&options);
+}
+
+struct err *master_main(struct daemon_options options)
+{
+	return daemon_log_end(start_master(options));
 }

@@ -5,6 +5,8 @@
 
 #include <urcu/urcu-memb.h>
 
+#include "base/cause/cause.h"
+#include "base/cause/daemon_error.h"
 #include "base/log.h"
 #include "store/database/backup.h"
 #include "store/repair/repair.h"
@@ -53,7 +55,9 @@ static struct err *open_environment(const struct store_config *config,
 	wal_meta_close(&meta);
 	e = identity_open(config, raft_id, id);
 	if (e != NULL) /* A damaged certificate is no damage of the store. */
-		return err_new(e->code == ERR_CORRUPT ? ERR_INVALID : e->code, "%s", e->message);
+		return err_because(
+			cause_of_daemon_error(e),
+			err_new(e->code == ERR_CORRUPT ? ERR_INVALID : e->code, "%s", e->message));
 	return open_transport(config, id, &environment->transport);
 }
 
@@ -132,6 +136,11 @@ static struct err *open_store(const struct store_config *config, struct store **
 	return e;
 }
 
+static const struct cause *cause_of_damage(const struct err *e)
+{
+	return e->cause != NULL ? e->cause : CAUSE(DataDamaged);
+}
+
 /* Takes ownership of e, which may be NULL. The directory may have the only data and backups. */
 static struct err *advise_on_damage(struct err *e)
 {
@@ -146,6 +155,7 @@ static struct err *advise_on_damage(struct err *e)
 		"If they are lost, run 'tripod cluster recover', on an intact master if one is "
 		"left. If that fails, 'tripod backup restore' loses the writes since the backup",
 		e->message);
+	advised->cause = cause_of_damage(e);
 	err_free(e);
 	return advised;
 }
@@ -187,8 +197,9 @@ struct err *store_probe_peers(struct store_config config, uint64_t wait_ms,
 }
 
 static struct err *repair_directory(const struct store_config *config, struct disk *disk,
-				    const char *damage)
+				    const struct err *e)
 {
+	const char *damage = e->message;
 	struct majority_probe probe;
 	bool is_rebuilt = false;
 
@@ -198,10 +209,10 @@ static struct err *repair_directory(const struct store_config *config, struct di
 		return NULL;
 	/* Doctor reads this field, since no status is served meanwhile. */
 	log_error("the store is damaged, looking for a majority of the other members",
-		  LOG_STR("awaits_repair", damage));
+		  LOG_STR("awaits_repair", damage), LOG_STR("cause", cause_of_damage(e)->name));
 	TRY(err_wrap(store_probe_peers(*config, 0, &probe), "%s; cannot repair it", damage));
 	if (!probe.found)
-		return advise_on_damage(err_new(ERR_CORRUPT, "%s", damage));
+		return advise_on_damage(err_copy(e));
 	TRY(err_wrap(damage_set_aside(disk, config->cluster, rand_secure_u64() | 1, damage),
 		     "%s; cannot repair it", damage));
 	log_warn("set the damaged files aside, joining again", LOG_STR("dir", config->dir));
@@ -218,7 +229,7 @@ struct err *store_open_or_repair(const struct store_config *config, struct store
 		return e;
 	damage = e;
 	TRY(disk_posix_open(config->dir, &disk));
-	e = repair_directory(config, disk, damage->message);
+	e = repair_directory(config, disk, damage);
 	disk->ops->free(disk);
 	return e ?: store_open(config, ret);
 }

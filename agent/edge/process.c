@@ -284,7 +284,7 @@ static void start_child(struct edge_process *p)
 
 	p->started_ms = loop_now_ms(p->config.loop);
 	if (e != NULL) {
-		setup_report(p->config.setup, p->config.title, e->message);
+		setup_report_error(p->config.setup, p->config.title, e);
 		begin_rest(p);
 		return;
 	}

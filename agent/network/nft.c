@@ -292,7 +292,7 @@ void nft_watch(struct nft *n, struct loop *loop, struct setup *setup,
 	if (e == NULL)
 		loop_timer_start(&n->pause, 0);
 	else
-		setup_report(setup, "watch of the nftables tables", e->message);
+		setup_report_error(setup, "watch of the nftables tables", e);
 	err_free(e);
 }
 
@@ -335,7 +335,7 @@ static void on_transaction_done(struct loop_job *job)
 
 	metric_observe_us(&sync_proxy_rules, run->took_us);
 	metric_add(&flows_forgotten, (int64_t)run->forgotten);
-	setup_report(n->setup, parts[run->table], run->err == NULL ? NULL : run->err->message);
+	setup_report_error(n->setup, parts[run->table], run->err);
 	if (run->err != NULL) {
 		metric_add(&sync_failures, 1);
 		restore_later(n, &n->owners[run->table],

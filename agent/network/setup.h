@@ -24,8 +24,12 @@ void setup_deinit(struct setup *s);
  * the last report has no effect, so it can be made after every attempt. Accepts s NULL.
  */
 void setup_report(struct setup *s, const char *part, const char *cause);
+/* The same with the message and the typed cause of an error, which may be NULL. */
+void setup_report_error(struct setup *s, const char *part, const struct err *e);
 bool setup_is_missing(const struct setup *s, const char *part);
 /* Returns "part: cause; part: cause", in the arena, or NULL if nothing is missing. */
 const char *setup_message(const struct setup *s, struct arena *a);
+/* The value of SETUP_CAUSES_NOTE, or NULL if no cause is known. */
+const char *setup_causes(const struct setup *s, struct arena *a);
 
 #endif

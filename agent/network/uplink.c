@@ -11,6 +11,7 @@
 
 #include "agent/network/uplink.h"
 #include "agent/network/wireguard/wireguard.h"
+#include "base/cause/cause.h"
 
 #define VXLAN_BYTES 50 /* Overhead over IPv4. */
 #define V6_BYTES    20 /* By which IPv6 headers are longer. */
@@ -51,7 +52,9 @@ static struct err *find_device(const char *address, char device[IF_NAMESIZE], st
 	}
 	freeifaddrs(list);
 	if (device[0] == '\0')
-		return err_new(ERR_NOT_FOUND, "no interface has the node's address %s", address);
+		return err_because(
+			CAUSE(MachineAddressLost),
+			err_new(ERR_NOT_FOUND, "no interface has the node's address %s", address));
 	return NULL;
 }
 

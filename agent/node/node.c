@@ -18,6 +18,7 @@
 
 #define LOG_COMPONENT "node"
 #include "base/backoff.h"
+#include "base/cause/cause.h"
 #include "base/closing.h"
 #include "base/log.h"
 #include "agent/node/node.h"
@@ -109,8 +110,11 @@ static void send_call(struct call *c, const char *verb, const struct client_targ
 
 static void log_failure(struct node *n, const char *what, const struct client_answer *answer)
 {
+	const struct err *e = answer->err;
+	const struct cause *cause = e != NULL ? e->cause : NULL;
+
 	log_warn("an API call for the node failed", LOG_STR("node", n->name), LOG_STR("what", what),
-		 LOG_ERR(answer->err));
+		 LOG_ERR(e), LOG_STR("cause", cause_name(cause)));
 }
 
 static void get_state(struct node *n, struct node_state *state)

@@ -70,6 +70,7 @@ struct node_state {
 	const char *set_aside;              /* The same for PodsSetAside. */
 	const char *closed_proxy_ports;     /* The annotation PROXY_HEALTH_NOTE; NULL = none. */
 	const char *crashes;                /* The same for AGENT_CRASHES_NOTE. */
+	const char *setup_causes;           /* The same for SETUP_CAUSES_NOTE. */
 	const struct value *images;         /* status.images; NULL = none. */
 	const struct value *volumes_in_use; /* status.volumesInUse; NULL = none. */
 	const struct value *devices; /* More of status.capacity and allocatable; may be NULL. */

@@ -27,6 +27,7 @@
 #include "api/machinery/tripod/node_unreachable.h"
 #include "api/machinery/tripod/proxy_health.h"
 #include "api/machinery/tripod/replicated.h"
+#include "api/machinery/tripod/setup_causes.h"
 
 /* ---- Parts of the status ---- */
 
@@ -486,6 +487,7 @@ static struct value build_notes(struct arena *a, const struct value *notes,
 	note_text(a, notes, KEPT_LOCAL_PATH_ROOM_NOTE, state->local_paths.request, &changed);
 	note_text(a, notes, KEPT_REPLICATED_ROOM_NOTE, state->copies.request, &changed);
 	note_text(a, notes, KEPT_LOW_SPACE_NOTE, state->low_space, &changed);
+	note_text(a, notes, SETUP_CAUSES_NOTE, state->setup_causes, &changed);
 	note_text(a, notes, AGENT_CRASHES_NOTE, state->crashes, &changed);
 	note_text(a, notes, PROXY_HEALTH_NOTE, state->closed_proxy_ports, &changed);
 	if (id->external_cloud && !value_is(value_get(notes, CLOUD_ADDRESS_NOTE), id->addresses[0]))

@@ -21,11 +21,24 @@
 #include <unistd.h>
 
 #include "agent/runtime/cgroup.h"
+#include "base/cause/cause.h"
 #include "base/os/directory.h"
 
 #define KILL_WAIT_MS 1000
 
 /* ---- Layout ---- */
+
+static const struct cause *cause_of_missing(const char *controller)
+{
+	return strcmp(controller, "memory") == 0 ? CAUSE(MemoryCgroupOff)
+						 : CAUSE(CgroupControllerMissing);
+}
+
+/* Takes the error. Here EROFS says nothing about a disk. */
+static struct err *classify_write(struct err *e)
+{
+	return err_because(e->eno == EROFS ? CAUSE(KernelFilesReadOnly) : NULL, e);
+}
 
 /* Mount options are separated by commas, the controllers of version 2 by blanks. */
 static bool has_word(const char *list, const char *word)
@@ -90,9 +103,11 @@ struct err *cgroup_layout_parse(const char *mounts, struct cgroup_layout *ret)
 		cgroup_v1_mount(l, "cpu") == NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(needed) && !l->v2; i++)
 		if (cgroup_v1_mount(l, needed[i]) == NULL)
-			return err_new(ERR_UNIMPLEMENTED,
-				       "no control group hierarchy has the controller %s",
-				       needed[i]);
+			return err_because(
+				cause_of_missing(needed[i]),
+				err_new(ERR_UNIMPLEMENTED,
+					"no control group hierarchy has the controller %s",
+					needed[i]));
 	return NULL;
 }
 
@@ -181,7 +196,7 @@ static struct err *write_file(const char *dir, const char *file, const char *tex
 	snprintf(path, sizeof(path), "%s/%s", dir, file);
 	fd = open(path, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
-		return err_errno(errno, "cannot open %s", path);
+		return classify_write(err_errno(errno, "cannot open %s", path));
 	if (write(fd, text, strlen(text)) < 0)
 		return err_errno(errno, "cannot write '%s' to %s", text, path);
 	return NULL;
@@ -206,8 +221,9 @@ struct err *cgroup_check_controllers(const struct cgroup_layout *l)
 	TRY(read_file(path, have, sizeof(have)));
 	for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
 		if (!has_word(have, needed[i]))
-			return err_new(ERR_UNIMPLEMENTED, "%s lacks the controller %s", l->unified,
-				       needed[i]);
+			return err_because(cause_of_missing(needed[i]),
+					   err_new(ERR_UNIMPLEMENTED, "%s lacks the controller %s",
+						   l->unified, needed[i]));
 	return NULL;
 }
 
@@ -283,7 +299,8 @@ static struct err *make_dirs(const char *mount, const char *path, bool v2, bool 
 		len += part;
 		dir[len] = '\0';
 		if (mkdir(dir, 0755) != 0 && errno != EEXIST)
-			return err_errno(errno, "cannot make control group %s", dir);
+			return classify_write(
+				err_errno(errno, "cannot make control group %s", dir));
 		if (cpuset)
 			TRY(inherit_cpuset(dir));
 		p += part;

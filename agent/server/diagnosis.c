@@ -17,7 +17,9 @@
 #include "agent/server/kubelet_config.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/space/disks.h"
+#include "api/machinery/status.h"
 #include "api/machinery/tripod/diagnosis.h"
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
@@ -40,6 +42,17 @@ struct diagnosis {
 	struct loop_process process;
 };
 
+/* As a Status, which has the cause. Takes the error. */
+static void send_failure(struct http_exchange *x, struct err *e)
+{
+	scoped_arena a = { 0 };
+	const struct value status = status_value(&a, e);
+	const char *body = arena_json_text(&a, &status);
+
+	http_reply(x, err_code_http(e->code), "application/json", BYTES_STR(body));
+	err_free(e);
+}
+
 static void finish_diagnosis(struct diagnosis *d, struct err *e, struct bytes output)
 {
 	if (d->x == NULL) {
@@ -47,7 +60,7 @@ static void finish_diagnosis(struct diagnosis *d, struct err *e, struct bytes ou
 	} else {
 		d->x->ops = NULL;
 		if (e != NULL)
-			server_fail(d->x, e);
+			send_failure(d->x, e);
 		else
 			http_reply(d->x, 200, "application/json", output);
 	}
@@ -64,7 +77,8 @@ static void on_ended(struct loop_process *p, const struct loop_process_end *end)
 		e = err_new(ERR_TIMEOUT, "the examination hangs, perhaps on a disk");
 	else if (end->exit_code != 0)
 		e = err_new(ERR_INTERNAL, "the examination failed: %.*s", BYTES_ARGS(end->output));
-	finish_diagnosis(container_of(p, struct diagnosis, process), e, end->output);
+	finish_diagnosis(container_of(p, struct diagnosis, process),
+			 err_because(CAUSE(ExaminationFailed), e), end->output);
 }
 
 static struct err *start_process(struct diagnosis *d, int netns)

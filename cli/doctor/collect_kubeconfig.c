@@ -5,6 +5,7 @@
  */
 #include "api/machinery/input/kubeconfig.h"
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "cli/client/find.h"
 #include "cli/doctor/collect.h"
 #include "cli/status/status.h"
@@ -34,7 +35,8 @@ static void try_kubeconfig(struct collection *c, const char *path)
 	if (e == NULL && query_newest(&q) == NULL && q.masters[0].why != NULL)
 		value_set(c->a, &c->facts, "kubeconfig",
 			  OBJECT_OF(c->a, { "path", value_str(path) },
-				    { "error", value_str(arena_strdup(c->a, q.masters[0].why)) }));
+				    { "error", value_str(arena_strdup(c->a, q.masters[0].why)) },
+				    { "cause", value_str(cause_name(q.masters[0].cause)) }));
 	query_free(&q);
 	masters_deinit(&masters);
 }

@@ -6,6 +6,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/server/settings/table.h"
+#include "base/cause/cause.h"
 #include "base/ip.h"
 #include "base/os/file.h"
 #include "cli/client/find.h"
@@ -18,12 +19,13 @@
 #define ANSWER_MS        5000
 #define KUBECONFIG_BYTES ((size_t)16 << 20)
 
-static void note_dead_server(struct collection *c, const char *why)
+static void note_dead_server(struct collection *c, const struct master_status *s)
 {
 	value_set(c->a, &c->facts, "deadServer",
 		  OBJECT_OF(c->a,
 			    { "name", value_str(arena_strdup(c->a, c->masters.server.host ?: "")) },
-			    { "why", value_str(arena_strdup(c->a, why ?: "")) }));
+			    { "why", value_str(arena_strdup(c->a, s->why ?: "")) },
+			    { "cause", value_str(cause_name(s->cause)) }));
 }
 
 /* The contexts with the CA and the client certificate of the chosen one, but another server. */
@@ -63,7 +65,7 @@ static struct err *reach_masters(struct collection *c, struct query *q)
 	}
 	if (c->masters.pki != NULL || query_newest(q) != NULL)
 		return NULL;
-	note_dead_server(c, q->masters[0].why);
+	note_dead_server(c, &q->masters[0]);
 	path = path ?: masters_default(c->a);
 	others = list_other_contexts(c->a, path ?: "", context);
 	for (size_t i = 0; i < value_item_count(&others) && query_newest(q) == NULL; i++) {

@@ -6,6 +6,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/state/health_report.h"
+#include "base/cause/cause.h"
 #include "cli/status/status.h"
 #include "daemon/client/terminal.h"
 
@@ -56,6 +57,7 @@ void status_add_facts(struct arena *a, struct masters *m, const struct query *q,
 		if (s->answer == NULL) {
 			value_set_str(a, &members[i], "why",
 				      arena_strdup(a, s->why != NULL ? s->why : ""));
+			value_set_nonempty(a, &members[i], "cause", cause_name(s->cause));
 			continue;
 		}
 		describe_answer(a, s, &members[i]);

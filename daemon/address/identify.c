@@ -51,8 +51,8 @@ static void on_close(struct conn *conn, const struct err *e)
 	struct handshake *h = conn_data(conn);
 
 	if (h->name == NULL)
-		h->error = e != NULL ? err_new(e->code, "%s", e->message)
-				     : err_new(ERR_CLOSED, "the connection was closed");
+		h->error =
+			e != NULL ? err_copy(e) : err_new(ERR_CLOSED, "the connection was closed");
 	loop_stop(h->loop);
 }
 

@@ -15,6 +15,7 @@ struct master_status {
 	ProtobufCAllocator allocator;
 	Tripod__V1__ClusterStatus *answer; /* NULL = down. */
 	const char *why;                   /* Of a member that is down. */
+	const struct cause *cause;         /* Of that; may be NULL. */
 	bool has_refused;                  /* It has answered, but with an error. */
 	/* Wall clock of this machine at the middle of the request, in ms. */
 	int64_t queried_ms;

@@ -5,11 +5,11 @@
  * Damage explains a missing leader, and that explains what else fails on the masters.
  */
 #include "api/machinery/timestamp.h"
+#include "base/cause/cause.h"
 #include "health/judge.h"
+#include "health/nodes/judge_connections.h"
+#include "health/nodes/machine_adapter.h"
 #include "store/store.h"
-
-#define PENDING_NOTE   "pending until a restart: " /* In the note of an agent. */
-#define SET_ASIDE_NOTE " is set aside"
 
 /* With a wrong MTU, connections open, stall and end in turn, so a missing one proves no closed port. */
 #define MTU_ADVICE                                                                                 \
@@ -59,7 +59,7 @@ static bool has_no_data(const struct value *member)
 	       judge_number(member, "applied") == 0;
 }
 
-static void report_certificates(struct judge *j, const char *why)
+static void report_certificates(struct judge *j, const char *why, const struct cause *cause)
 {
 	const struct finding f = {
 		CHECK_CertificateInvalid,
@@ -70,7 +70,7 @@ static void report_certificates(struct judge *j, const char *why)
 		why
 	};
 
-	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_MASTER_TLS, why)));
+	judge_add(j, judge_because(j, f, judge_explain_connection(COMMAND_TO_MASTER, cause)));
 }
 
 static void judge_silence(struct judge *j, const struct value *m)
@@ -78,16 +78,16 @@ static void judge_silence(struct judge *j, const struct value *m)
 	const struct value *server = value_get(j->facts, "deadServer");
 	const struct value *asked = server != NULL ? server : m;
 	const char *why = judge_text(j, asked, "why");
+	const struct cause *cause = cause_find(value_get_bytes(asked, "cause"));
 
 	/* A master renews its certificate by its own clock, so at that time it is valid. */
-	if (strstr(why, "is refused: certificate has expired") != NULL ||
-	    strstr(why, "is refused: certificate is not yet valid") != NULL)
+	if (cause == CAUSE(TLSExpired) || cause == CAUSE(TLSNotYetValid))
 		JUDGE(j, ClockOff, ERROR, judge_text(j, asked, "name"),
 		      "its clock and that of this machine differ so much that its certificate is "
 		      "refused",
 		      "compare 'date' on both, correct the clock, and restart the master", why);
-	else if (strstr(why, "certificate") != NULL)
-		report_certificates(j, why);
+	else if (judge_is_about_certificates(cause))
+		report_certificates(j, why, cause);
 	else
 		JUDGE(j, NoMajority, ERROR, judge_text(j, asked, "name"), "no master answers",
 		      "start the masters, and check the way to them. A virtual IP needs a "
@@ -183,20 +183,22 @@ static bool is_missed_by_leader(const struct value *members, const char *name)
 	return false;
 }
 
-static struct explanation explain_certificates(const struct judge *j, const char *why)
+static struct explanation explain_certificates(const struct judge *j, const struct cause *cause)
 {
 	struct finding f = { .text = "it and this machine do not accept each other's certificates",
 			     .advice = "'tripod check' there names the file and the remedy" };
 
-	f = judge_because(j, f, explain_message(MESSAGE_OF_MASTER_TLS, why));
+	f = judge_because(j, f, judge_explain_connection(COMMAND_TO_MASTER, cause));
 	return (struct explanation){ f.text, f.advice };
 }
 
 static struct explanation explain_absence(const struct judge *j, const struct value *members,
 					  const struct value *m)
 {
-	if (strstr(judge_text(j, m, "why"), "certificate") != NULL)
-		return explain_certificates(j, judge_text(j, m, "why"));
+	const struct cause *cause = cause_find(value_get_bytes(m, "cause"));
+
+	if (judge_is_about_certificates(cause))
+		return explain_certificates(j, cause);
 	if (value_true(value_get(m, "listens")))
 		return (struct explanation){
 			"its port is open, but the master hangs",
@@ -207,7 +209,7 @@ static struct explanation explain_absence(const struct judge *j, const struct va
 			"is connected to the leader, but its API does not answer",
 			"open the API's port (6443/TCP)"
 		};
-	if (strstr(judge_text(j, m, "why"), "refused") != NULL)
+	if (cause == CAUSE(ConnectionRefused))
 		return (struct explanation){
 			"the machine is up, but its master does not run",
 			"start it; if it ends again, 'tripod doctor' there names the cause"
@@ -311,17 +313,17 @@ static void report_pending(struct judge *j, const char *machine, const char *key
 	      "run 'tripod machines restart'", keys);
 }
 
-/* The note of an agent has its problems first, and then the keys that wait. */
 static void judge_note(struct judge *j, const char *node, const char *note)
 {
-	const char *pending = strstr(note, PENDING_NOTE);
+	bool has_problems;
+	const char *pending = agent_note_read(note, &has_problems);
 
-	if (pending != note)
+	if (has_problems)
 		JUDGE(j, SettingsUnused, WARNING, node,
 		      "the agent does not use all settings of the cluster",
 		      "correct them with 'tripod settings set', or correct its file", note);
 	if (pending != NULL)
-		report_pending(j, node, pending + strlen(PENDING_NOTE));
+		report_pending(j, node, pending);
 }
 
 static void judge_settings(struct judge *j, const char *name, const struct value *m)
@@ -354,11 +356,10 @@ static void judge_crashes(struct judge *j, const char *name, const struct value 
 		      "history'); the master leaves safe mode by itself",
 		      judge_text(j, m, "safeMode"));
 	VALUE_FOR(item, value_get(m, "setAside")) {
-		const char *text = value_cstr(j->a, item), *end = strstr(text, SET_ASIDE_NOTE);
-		const size_t len = end != NULL ? (size_t)(end - text) : strlen(text);
+		const char *text = value_cstr(j->a, item);
 
 		JUDGE(j, WorkSetAside, ERROR, name, text, JUDGE_SET_ASIDE_ADVICE,
-		      .instance = arena_strndup(j->a, text, len));
+		      .instance = set_aside_read_name(j->a, text));
 	}
 }
 

@@ -8,6 +8,7 @@
 #include "api/machinery/tripod/node_tunnel.h"
 #include "base/ip.h"
 #include "health/judge.h"
+#include "health/nodes/machine_adapter.h"
 
 /* ---- answers to ARP ---- */
 
@@ -232,7 +233,7 @@ static struct explanation explain_no_address(const struct judge *j, const struct
 		return (struct explanation){ ", since there is no LoadBalancerPool",
 					     "create one with free addresses of the nodes' subnet, "
 					     "or with 'nodeAddresses: true'" };
-	if (strstr(judge_text(j, judge_event(j, service), "message"), "cannot assign port") != NULL)
+	if (balancer_event_refuses_port(judge_text(j, judge_event(j, service), "message")))
 		return (struct explanation){
 			", since its port on the nodes is taken or not allowed",
 			"choose another port, or see 'spec.ports' of the LoadBalancerPool"

@@ -2,14 +2,17 @@
 /* step: chooses what a machine has told about its firewall for one connection. [fields: unchecked] */
 #include "health/network/judge_firewall.h"
 
+#include "health/nodes/machine_adapter.h"
+
 const char *judge_quote_firewall(const struct judge *j, const struct value *machine,
-				 const char *words)
+				 const char *what)
 {
 	VALUE_FOR(check, value_get(machine, "checks")) {
 		const char *text = judge_text(j, check, "text");
 
 		if (value_is(value_get(check, "subject"), "firewall") &&
-		    !value_is(value_get(check, "level"), "ok") && strstr(text, words) != NULL)
+		    !value_is(value_get(check, "level"), "ok") &&
+		    firewall_warning_blocks(j->a, check, what))
 			return arena_printf(j->a, "on %s, %s: %s", judge_text(j, machine, "name"),
 					    text, judge_text(j, check, "advice"));
 	}
@@ -19,7 +22,7 @@ const char *judge_quote_firewall(const struct judge *j, const struct value *mach
 const char *judge_quote_closed_port(const struct judge *j, const struct value *machine,
 				    long long port)
 {
-	return judge_quote_firewall(j, machine, arena_printf(j->a, " %lld/tcp", port));
+	return judge_quote_firewall(j, machine, arena_printf(j->a, "%lld/tcp", port));
 }
 
 static const char *fill_in(struct arena *a, const char *command, const char *word, const char *text)

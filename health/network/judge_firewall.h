@@ -5,9 +5,9 @@
 
 #include "health/judge.h"
 
-/* The warning of `tripod check` that has these words, with its commands; NULL: there is none. */
+/* The warning of `tripod check` about "pods" or "udp", with its commands; NULL: there is none. */
 const char *judge_quote_firewall(const struct judge *j, const struct value *machine,
-				 const char *words);
+				 const char *what);
 /* The same for a TCP port of Tripod that no rule opens. */
 const char *judge_quote_closed_port(const struct judge *j, const struct value *machine,
 				    long long port);

@@ -163,7 +163,7 @@ const char *judge_suspect_firewall(const struct judge *j, const struct value *ma
 {
 	const char *name = judge_text(j, machine, "name");
 	const struct value *detour = find_other_way_back(j, machine);
-	const char *known = judge_quote_firewall(j, machine, "connections of pods");
+	const char *known = judge_quote_firewall(j, machine, "pods");
 
 	if (detour != NULL && value_true(value_get(machine, "checksReversePath")))
 		return arena_printf(
@@ -192,10 +192,10 @@ const char *judge_suspect_firewall(const struct judge *j, const struct value *ma
 static const char *advise_between_nodes(const struct judge *j, const struct value *machine,
 					const char *advice)
 {
-	const char *closed = judge_quote_firewall(j, machine, "/udp");
+	const char *closed = judge_quote_firewall(j, machine, "udp");
 
 	if (closed == NULL || find_other_way_back(j, machine) != NULL ||
-	    judge_quote_firewall(j, machine, "connections of pods") != NULL)
+	    judge_quote_firewall(j, machine, "pods") != NULL)
 		return judge_suspect_firewall(j, machine, advice);
 	return closed;
 }

@@ -6,6 +6,9 @@
 #include "health/nodes/judge_local.h"
 
 #include "base/address.h"
+#include "base/cause/cause.h"
+#include "health/nodes/judge_connections.h"
+#include "health/nodes/machine_adapter.h"
 
 static struct explanation explain_wrong_masters(const struct judge *j, const struct value *m)
 {
@@ -43,10 +46,11 @@ static void report_obstacle(struct judge *j, const char *name, const struct valu
 				   "remove the cause; the agent keeps trying",
 				   error };
 	const struct explanation wrong = explain_wrong_masters(j, m);
-	struct explanation why = explain_message(MESSAGE_OF_JOINING, error);
+	const struct cause *cause = cause_of_call(value_get(m, "agentObstacleCause"), error);
+	struct explanation why = judge_explain_connection(AGENT_TO_MASTER, cause);
 
 	if (wrong.text != NULL &&
-	    (explain_is(why, EXPLAIN_MASTER_SILENT) || explain_is(why, EXPLAIN_MASTER_REFUSES)))
+	    (cause == CAUSE(ConnectionUnanswered) || cause == CAUSE(ConnectionRefused)))
 		why = wrong;
 	judge_add(j, judge_because(j, f, why));
 	judge_blame(j, "node", name);
@@ -78,17 +82,21 @@ static void judge_agent(struct judge *j, const struct value *m)
 static void judge_master(struct judge *j, const struct value *m)
 {
 	const char *name = judge_text(j, m, "master");
+	const struct cause *cause = cause_of_end(value_get(m, "masterLastWordsCause"),
+						 judge_text(j, m, "masterLastWords"));
 
 	if (name[0] != '\0' &&
 	    judge_find_named(value_path(j->facts, "status.members"), name) == NULL &&
-	    strstr(judge_text(j, m, "masterLastWords"), "removed") == NULL)
+	    cause != CAUSE(MachineRemoved))
 		(void)judge_ended_daemon(j, CHECK_MemberLost, "master", name);
 }
 
-/* A user may lack rights by intention, so only a failed connection counts. */
+/* A user may lack rights by intention, but such a refusal has no cause. */
 static void judge_kubeconfig(struct judge *j)
 {
 	const char *error = judge_text(j, j->facts, "kubeconfig.error");
+	const struct cause *cause =
+		cause_find(value_bytes(value_path(j->facts, "kubeconfig.cause")));
 	const struct finding f = {
 		CHECK_CertificateInvalid,
 		FINDING_WARNING,
@@ -100,8 +108,9 @@ static void judge_kubeconfig(struct judge *j)
 		.is_effect = judge_has_error(j, "master") || judge_has_error(j, "virtual IP")
 	};
 
-	if (strstr(error, "connect") != NULL)
-		judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_MASTER_TLS, error)));
+	if (cause != NULL)
+		judge_add(j,
+			  judge_because(j, f, judge_explain_connection(COMMAND_TO_MASTER, cause)));
 }
 
 void judge_local(struct judge *j)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: findings about what an examination has seen on a machine: disks, kernel, files. [fields: unchecked] */
 #include "health/nodes/judge_local.h"
+#include "health/nodes/machine_adapter.h"
 
 /* ---- disks ---- */
 
@@ -176,7 +177,7 @@ void judge_machine(struct judge *j, const char *name, const struct value *m)
 
 /* ---- daemons that have ended ---- */
 
-static const char *find_last_words(const struct judge *j, const char *daemon, const char *name)
+static const struct value *find_machine(const struct judge *j, const char *daemon, const char *name)
 {
 	static const char *const sources[] = { "local", "machines" };
 	const char *name_key = strcmp(daemon, "master") == 0 ? "master" : "name";
@@ -184,13 +185,15 @@ static const char *find_last_words(const struct judge *j, const char *daemon, co
 	for (size_t i = 0; i < ARRAY_SIZE(sources); i++)
 		VALUE_FOR(m, value_get(j->facts, sources[i]))
 			if (value_is(value_get(m, name_key), name))
-				return judge_text(j, m, arena_printf(j->a, "%sLastWords", daemon));
-	return "";
+				return m;
+	return NULL;
 }
 
 bool judge_ended_daemon(struct judge *j, enum check_id check, const char *daemon, const char *name)
 {
-	const char *words = find_last_words(j, daemon, name);
+	const struct value *m = find_machine(j, daemon, name);
+	const struct value *cause = value_get(m, arena_printf(j->a, "%sLastWordsCause", daemon));
+	const char *words = judge_text(j, m, arena_printf(j->a, "%sLastWords", daemon));
 	const struct finding f = { check,
 				   FINDING_ERROR,
 				   name,
@@ -201,7 +204,7 @@ bool judge_ended_daemon(struct judge *j, enum check_id check, const char *daemon
 
 	if (words[0] == '\0')
 		return false;
-	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_DAEMON, words)));
+	judge_add(j, judge_because(j, f, judge_explain_cause(cause_of_end(cause, words))));
 	return true;
 }
 

@@ -3,11 +3,14 @@
  * step: findings about each node, from its Node, its agent's answer and the probes of others. The
  * first error blames the node, which makes effects of its conditions. [fields: unchecked]
  */
+#include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/node_tunnel.h"
+#include "api/machinery/tripod/setup_causes.h"
+#include "base/cause/cause.h"
 #include "base/ip.h"
 #include "health/judge.h"
-
-#define PART_NAME_MAX 40
+#include "health/nodes/judge_connections.h"
+#include "health/nodes/machine_adapter.h"
 
 /* An error that explains whatever else fails on the node. */
 #define BLAME_NODE(j, check, name, ...)                                                            \
@@ -75,7 +78,8 @@ static void report_other_address(struct judge *j, enum check_id check, const cha
 	judge_blame(j, "node", name);
 }
 
-static void report_certificates(struct judge *j, const char *name, const char *error)
+static void report_certificates(struct judge *j, const char *name, const char *error,
+				const struct cause *cause)
 {
 	const struct finding f = {
 		CHECK_NodeUnreachable,
@@ -87,7 +91,7 @@ static void report_certificates(struct judge *j, const char *name, const char *e
 		.subject = "certificate"
 	};
 
-	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_AGENT_TLS, error)));
+	judge_add(j, judge_because(j, f, judge_explain_connection(MASTER_TO_AGENT, cause)));
 	judge_blame(j, "node", name);
 }
 
@@ -110,6 +114,7 @@ static void report_no_master(struct judge *j, const char *name, const struct val
 static void judge_lost(struct judge *j, const char *name, const struct value *m)
 {
 	const char *error = judge_text(j, m, "error"), *other = find_other_address(j, name);
+	const struct cause *cause = cause_of_call(value_get(m, "cause"), error);
 
 	if (value_get(m, "checks") != NULL)
 		report_no_master(j, name, m);
@@ -117,7 +122,7 @@ static void judge_lost(struct judge *j, const char *name, const struct value *m)
 		judge_blame(j, "node", name);
 	else if (other != NULL)
 		report_other_address(j, CHECK_NodeLost, name, other);
-	else if (is_seen_as(j, "host", name, "refused") || strstr(error, "refused") != NULL)
+	else if (is_seen_as(j, "host", name, "refused") || cause == CAUSE(ConnectionRefused))
 		BLAME_NODE(j, NodeLost, name, "the machine is up, but its agent does not run",
 			   "start it ('systemctl start tripod-agent'); if it ends again, run "
 			   "'tripod check' there");
@@ -156,13 +161,14 @@ static void judge_contact(struct judge *j, const struct value *node, const struc
 	const char *name = metadata_name(j->a, node), *error = judge_text(j, m, "error");
 	const char *other = find_other_address(j, name);
 	const struct value *code = value_get(m, "code");
+	const struct cause *cause = cause_of_call(value_get(m, "cause"), error);
 	const bool is_refused = value_is(code, "FORBIDDEN") || value_is(code, "TOO_MANY_REQUESTS");
 	/* A master knows only its own sessions, so there a Ready node counts as connected. */
 	const bool is_connected =
 		value_get(j->facts, "self") != NULL || value_true(value_get(agent, "connected"));
 
-	if (code != NULL && strstr(error, "certificate") != NULL)
-		report_certificates(j, name, error);
+	if (code != NULL && judge_is_about_certificates(cause))
+		report_certificates(j, name, error, cause);
 	else if (is_crashing && code != NULL && !is_refused)
 		report_crashed(j, name, error);
 	else if (condition_is(value_get(node, "status"), "Ready", "Unknown"))
@@ -176,9 +182,8 @@ static void judge_contact(struct judge *j, const struct value *node, const struc
 	else if (is_refused)
 		JUDGE(j, APIRefuses, ERROR, name, "the request to examine the machine was refused",
 		      "use an administrator's kubeconfig, and one command at a time", error);
-	else if (strstr(error, "the examination") != NULL)
-		BLAME_NODE(j, NodeUnreachable, name, "the agent cannot examine its machine",
-			   "run 'tripod check' and dmesg there", error);
+	else if (cause == CAUSE(ExaminationFailed))
+		BLAME_NODE(j, NodeUnreachable, name, cause->text, cause->remedy, error);
 	else if (!is_connected || (value_is(code, "TIMEOUT") && is_seen_as(j, "host", name, "ok")))
 		judge_lost(j, name, m);
 	else if (other != NULL)
@@ -232,19 +237,13 @@ static void report_not_ready(struct judge *j, const char *name, const char *mess
 
 	if (condition_is(status, "Ready", "False")) /* Its agent has said so. */
 		f.advice = "remove the cause; see 'tripod check' there";
-	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_NODE, message)));
+	judge_add(j,
+		  judge_because(j, f, judge_explain_cause(cause_of_node_condition(NULL, message))));
 	judge_blame(j, "node", name);
 }
 
-/* The message is "PART: CAUSE; PART: CAUSE". A cause may have "; " too, but then rarely a short head. */
-static bool begins_part(const char *text)
-{
-	const size_t len = strcspn(text, ":;,'\"(");
-
-	return len > 0 && len <= PART_NAME_MAX && strncmp(text + len, ": ", 2) == 0;
-}
-
-static void report_setup(struct judge *j, const char *name, const char *part, const char *message)
+static void report_setup(struct judge *j, const char *name, const char *part, const char *message,
+			 const struct cause *cause)
 {
 	const struct finding f = { CHECK_NodeSetupIncomplete,
 				   FINDING_WARNING,
@@ -256,22 +255,24 @@ static void report_setup(struct judge *j, const char *name, const char *part, co
 				   .part = part,
 				   .is_effect = judge_is_blamed(j, "node", name) };
 
-	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_NODE, message)));
+	judge_add(j, judge_because(j, f, judge_explain_cause(cause)));
 }
 
-static void judge_setup(struct judge *j, const char *name, const char *message)
+static void judge_setup(struct judge *j, const char *name, const struct value *node)
 {
-	while (message != NULL) {
-		const char *end = strstr(message, "; "), *item, *part = "";
+	const char *rest = read_message(j, value_get(node, "status"), "SetupIncomplete");
+	const struct value *note = metadata_annotation(node, SETUP_CAUSES_NOTE);
+	struct value causes;
+	scoped_err struct err *e =
+		json_parse(j->a, note != NULL ? value_bytes(note) : BYTES_STR("{}"), &causes);
 
-		while (end != NULL && !begins_part(end + 2))
-			end = strstr(end + 2, "; ");
-		item = end != NULL ? arena_strndup(j->a, message, (size_t)(end - message))
-				   : message;
-		if (begins_part(item))
-			part = arena_strndup(j->a, item, strcspn(item, ":"));
-		report_setup(j, name, part, item);
-		message = end != NULL ? end + 2 : NULL;
+	if (e != NULL)
+		causes = value_object();
+	while (rest != NULL) {
+		const char *part, *item = node_setup_take_item(j->a, &rest, &part);
+
+		report_setup(j, name, part, item,
+			     cause_of_node_condition(value_get(&causes, item), item));
 	}
 }
 
@@ -349,7 +350,7 @@ static void judge_conditions(struct judge *j, const char *name, const struct val
 		judge_blame(j, "node", name);
 	}
 	if (condition_is(status, "SetupIncomplete", "True"))
-		judge_setup(j, name, read_message(j, status, "SetupIncomplete"));
+		judge_setup(j, name, node);
 	if (value_true(value_path(node, "spec.unschedulable")))
 		JUDGE(j, NodeCordoned, WARNING, name, "is cordoned, and gets no new pods",
 		      "after the maintenance, run 'kubectl uncordon'",

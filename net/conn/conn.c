@@ -209,7 +209,9 @@ static void deadline_cb(struct loop_timer *timer)
 
 	switch (sm_state(&conn->sm)) {
 	case CONN_CONNECTING:
-		conn_drop(conn, err_new(ERR_TIMEOUT, "connecting to %s timed out", conn->remote));
+		conn_drop(conn, err_because(CAUSE(ConnectionUnanswered),
+					    err_new(ERR_TIMEOUT, "connecting to %s timed out",
+						    conn->remote)));
 		break;
 	case CONN_HANDSHAKE:
 		conn_drop(conn,

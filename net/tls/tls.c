@@ -25,6 +25,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "base/cause/cause.h"
 #include "base/os/broker.h"
 #include "base/release.h"
 #include "net/tls/tls_identity.h"
@@ -75,8 +76,11 @@ struct err *openssl_file_bio(const char *path, bool secret, BIO **ret_bio)
 	struct stat st;
 	BIO *bio;
 
-	if (fd < 0)
-		return err_errno(errno, "cannot open '%s'", path);
+	if (fd < 0) {
+		const struct cause *cause = errno == ENOENT ? CAUSE(CertificateFileUnusable) : NULL;
+
+		return err_because(cause, err_errno(errno, "cannot open '%s'", path));
+	}
 	if (fstat(fd, &st) != 0)
 		return err_errno(errno, "cannot stat '%s'", path);
 	if (secret && (st.st_mode & 077) != 0)
@@ -128,7 +132,9 @@ static struct err *read_certs(BIO *bio, const char *name, STACK_OF(X509) * *ret_
 	if (sk_X509_num(certs) == 0 ||
 	    ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
 		sk_X509_pop_free(certs, X509_free);
-		return openssl_err(ERR_CORRUPT, "no certificate could be read from '%s'", name);
+		return err_because(
+			CAUSE(CertificateFileUnusable),
+			openssl_err(ERR_CORRUPT, "no certificate could be read from '%s'", name));
 	}
 	ERR_clear_error();
 	*ret_certs = certs;
@@ -192,7 +198,9 @@ struct err *openssl_file_key(const char *path, EVP_PKEY **ret_key)
 	key = read_key(bio);
 	BIO_free(bio);
 	if (key == NULL)
-		return openssl_err(ERR_CORRUPT, "no private key could be read from '%s'", path);
+		return err_because(
+			CAUSE(CertificateFileUnusable),
+			openssl_err(ERR_CORRUPT, "no private key could be read from '%s'", path));
 	*ret_key = key;
 	return NULL;
 }
@@ -218,8 +226,9 @@ static struct err *use_identity(SSL_CTX *context, const struct tls *tls)
 	}
 	if (e == NULL &&
 	    (SSL_CTX_use_PrivateKey(context, key) != 1 || SSL_CTX_check_private_key(context) != 1))
-		e = openssl_err(ERR_INVALID, "'%s' is not the key of '%s'", tls->key_file,
-				tls->cert_file);
+		e = err_because(CAUSE(CertificateFileUnusable),
+				openssl_err(ERR_INVALID, "'%s' is not the key of '%s'",
+					    tls->key_file, tls->cert_file));
 	sk_X509_pop_free(certs, X509_free);
 	EVP_PKEY_free(key);
 	return e;

@@ -8,6 +8,7 @@
  *   any of those -> DIVERGED -> MEMBER, with a leader that proves to have all its committed entries
  */
 #include "base/address.h"
+#include "base/cause/cause.h"
 #include "base/log.h"
 #include "store/repair/repair.h"
 #include "store/store_private.h"
@@ -165,8 +166,10 @@ struct err *standing_check_own_id(const struct store *s)
 	if (!is_copy)
 		return NULL;
 	/* One id would vote twice. The repair waits for a majority without this copy. */
-	return err_new(ERR_CORRUPT, "the data directory is a copy of that of %s, with its Raft id",
-		       self->name);
+	return err_because(CAUSE(DuplicateRaftID),
+			   err_new(ERR_CORRUPT,
+				   "the data directory is a copy of that of %s, with its Raft id",
+				   self->name));
 }
 
 bool standing_refuses_id(struct store *s, const struct store_peer *p, uint64_t raft_id)

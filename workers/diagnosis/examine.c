@@ -22,7 +22,7 @@
 #include "daemon/client/request.h"
 #include "daemon/client/terminal.h"
 #include "daemon/config/config_file.h"
-#include "health/explain.h"
+#include "health/nodes/daemon_log_adapter.h"
 #include "daemon/host.h"
 #include "master/manifests/manifest.h"
 #include "net/tls/tls.h"
@@ -134,6 +134,13 @@ static const char *read_log(struct arena *a, const char *daemon, const char *dir
 	return arena_text(a, buf_bytes(&journal));
 }
 
+/* Adds KEY and KEYCause. */
+static void add_error(struct arena *a, struct value *facts, const char *key, struct logged_error e)
+{
+	value_set_nonempty(a, facts, key, e.message);
+	value_set_nonempty(a, facts, arena_printf(a, "%sCause", key), e.cause);
+}
+
 /* Adds DAEMONLog if that is wanted, and DAEMONLastWords if the daemon has ended with an error. */
 static void describe_log(struct arena *a, const char *daemon, const char *file, const char *dir,
 			 bool with_log, struct value *facts)
@@ -151,20 +158,19 @@ static void describe_log(struct arena *a, const char *daemon, const char *file, 
 		value_set_str(a, facts, arena_printf(a, "%sLog", daemon),
 			      allowed_log(a, BYTES_STR(log)));
 	if (!is_running)
-		value_set_nonempty(a, facts, arena_printf(a, "%sLastWords", daemon),
-				   explain_find_last_words(a, log));
+		add_error(a, facts, arena_printf(a, "%sLastWords", daemon),
+			  daemon_log_find_end(a, log));
 }
 
 static void describe_obstacle(struct arena *a, const struct check *c, struct value *facts)
 {
 	if (c->agent != NULL && !c->is_for_agent && check_is_running(c->agent_file))
-		value_set_nonempty(a, facts, "agentObstacle",
-				   explain_find_obstacle(a, read_log(a, "agent", c->agent->dir)));
+		add_error(a, facts, "agentObstacle",
+			  daemon_log_find_obstacle(a, read_log(a, "agent", c->agent->dir)));
 	/* A master that awaits its repair runs, but serves no status. */
 	if (c->master != NULL && !c->is_for_agent && check_is_running(c->master_file))
-		value_set_nonempty(
-			a, facts, "masterLastWords",
-			explain_find_last_words(a, read_log(a, "master", c->master->dir)));
+		add_error(a, facts, "masterLastWords",
+			  daemon_log_find_end(a, read_log(a, "master", c->master->dir)));
 }
 
 static struct value list_manifests(struct arena *a, const char *dir)

@@ -25,6 +25,7 @@
 #include "base/release.h"
 #include "daemon/client/endpoint.h"
 #include "daemon/client/masters.h"
+#include "daemon/config/layers.h"
 #include "daemon/order_keys.h"
 #include "workers/order/reboot.h"
 #include "workers/order/restart.h"
@@ -59,13 +60,27 @@ static struct err *send_to(const struct request_target *to, const struct exchang
 	return request_grpc(to, x->path, x->request, x->request->descriptor, x->a, x->ret);
 }
 
-static struct err *call_as_member(const struct order_worker *w, const struct exchange *x)
+/* A file with a mistake in another key still names it, so the mistake can be reported. */
+static struct err *find_socket(const char *file, struct request_target *ret)
 {
 	scoped_masters m = { 0 };
+	scoped_err struct err *invalid = masters_open_master(file, &m);
+	scoped_arena a = { 0 };
+	struct value keys;
+	const char *dir;
+
+	if (invalid == NULL)
+		return masters_socket(m.local, ret);
+	TRY(config_file_read(&a, file, &keys));
+	dir = value_get_cstr(&a, &keys, "dir"); /* [fields: unchecked] */
+	return dir[0] == '/' ? masters_socket(dir, ret) : err_copy(invalid);
+}
+
+static struct err *call_as_member(const struct order_worker *w, const struct exchange *x)
+{
 	struct request_target to;
 
-	TRY(masters_open_master(w->config, &m));
-	TRY(masters_socket(m.local, &to));
+	TRY(find_socket(w->config, &to));
 	to.timeout_ms = LOCAL_MS;
 	return send_to(&to, x);
 }
@@ -171,6 +186,10 @@ static void run_action(struct order_worker *w)
 	if (e != NULL) {
 		log_error("an order has failed", LOG_ERR(e));
 		o->state = TRIPOD__V1__ORDER__STATE__FAILED;
+		/* An upgrade passes over such a node, as over one that takes no orders. */
+		if (e->cause == CAUSE(ConfigurationInvalid) && !w->member &&
+		    o->action == TRIPOD__V1__ORDER__ACTION__CHECK)
+			o->state = TRIPOD__V1__ORDER__STATE__DECLINED;
 		o->message = arena_strdup(w->a, e->message);
 		w->progress.cause = (char *)cause_name(e->cause);
 	} else if (o->state == TRIPOD__V1__ORDER__STATE__TAKEN) {

@@ -103,7 +103,7 @@ static void send_missing_sockets(struct announce *a)
 		e = send_arp_and_claims(a);
 	if (a->sockets == SOCKETS_WITHOUT_NDP && serves_ipv6(a))
 		e = send_ndp(a);
-	setup_report(a->config.setup, PART, e == NULL ? NULL : e->message);
+	setup_report_error(a->config.setup, PART, e);
 	if (e != NULL)
 		loop_timer_start(&a->reopen, REOPEN_MS);
 }

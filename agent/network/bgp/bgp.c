@@ -272,7 +272,7 @@ static void on_bird_loaded(struct bgp *b, const struct err *err)
 {
 	b->loading = false;
 	if (err != NULL) {
-		setup_report(b->config.setup, PART, err->message);
+		setup_report_error(b->config.setup, PART, err);
 		retry_later(b);
 		return;
 	}
@@ -304,7 +304,7 @@ static void on_bird_end(void *data, const struct err *err)
 {
 	struct bgp *b = data;
 
-	setup_report(b->config.setup, PART, err->message);
+	setup_report_error(b->config.setup, PART, err);
 	retry_later(b);
 }
 

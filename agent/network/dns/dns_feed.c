@@ -326,7 +326,7 @@ void dns_feed_check(struct dns_feed *f)
 	if (f->udp_fd >= 0)
 		return;
 	e = bind_sockets(f);
-	setup_report(f->config.setup, "DNS server", e == NULL ? NULL : e->message);
+	setup_report_error(f->config.setup, "DNS server", e);
 	send_sockets(f);
 }
 

@@ -405,7 +405,7 @@ void ingress_logins_restore(struct ingress_logins *l)
 		if (l->fd < 0)
 			e = listener_bind(&config, &l->fd);
 	}
-	setup_report(l->setup, "password check of Ingresses", e == NULL ? NULL : e->message);
+	setup_report_error(l->setup, "password check of Ingresses", e);
 	if (l->fd >= 0)
 		edge_process_start(l->edge);
 }

@@ -180,7 +180,7 @@ void pod_bridge_check(struct pod_bridge *b)
 	if (b->mac[0] != '\0' && (!read_mac(mac) || strcmp(mac, b->mac) == 0))
 		return;
 	e = prepare_bridge(b->mac);
-	setup_report(b->setup, "bridge of the pods", e == NULL ? NULL : e->message);
+	setup_report_error(b->setup, "bridge of the pods", e);
 	if (e != NULL)
 		return;
 	buf_reset(&b->commands);

@@ -332,7 +332,7 @@ static void update_ports(struct loop_later *later)
 	}
 	keep_port(h, HEALTH_PROXY_PORT, "");
 	keep_port(h, STATUS_PORT, "");
-	setup_report(h->setup, PART, h->failure == NULL ? NULL : h->failure->message);
+	setup_report_error(h->setup, PART, h->failure);
 	LIST_FOR_SAFE(link, &h->ports) {
 		struct port *port = container_of(link, struct port, link);
 

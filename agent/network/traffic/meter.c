@@ -84,7 +84,7 @@ int traffic_meter_pipe(struct traffic_meter *m)
 {
 	scoped_err struct err *e = m->ends[1] < 0 ? start_counting(m) : NULL;
 
-	setup_report(m->setup, "log of the proxy", e == NULL ? NULL : e->message);
+	setup_report_error(m->setup, "log of the proxy", e);
 	return m->ends[1];
 }
 

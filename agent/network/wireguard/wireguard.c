@@ -161,8 +161,7 @@ static void on_published(struct client_call *call, const struct client_answer *a
 	if (w != NULL) {
 		w->publication = NULL;
 		w->publish_ms = loop_now_ms(w->config->loop) + CHECK_MS;
-		setup_report(w->config->setup, PART_KEY,
-			     answer->err == NULL ? NULL : answer->err->message);
+		setup_report_error(w->config->setup, PART_KEY, answer->err);
 	}
 	buf_deinit(&p->patch);
 	free(p->node);
@@ -216,7 +215,7 @@ static void keep_key(struct wireguard *w)
 		if (e == NULL)
 			publish_key(w, &w->next.key);
 		else
-			setup_report(w->config->setup, PART_KEY, e->message);
+			setup_report_error(w->config->setup, PART_KEY, e);
 		break;
 	case WG_KEY_SWITCH:
 		w->kernel.identity = w->next;

@@ -64,8 +64,7 @@ static void on_done(struct grpc_client_call *call, int grpc_status, const struct
 	if (l->state == LINK_ENDING)
 		return;
 	l->state = LINK_ENDING;
-	l->error = e != NULL ? err_new(e->code, "%s", e->message)
-			     : err_new(ERR_CLOSED, "the master ended the session");
+	l->error = e != NULL ? err_copy(e) : err_new(ERR_CLOSED, "the master ended the session");
 	grpc_client_close(l->client);
 }
 

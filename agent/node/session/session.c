@@ -16,6 +16,7 @@
 #define LOG_COMPONENT "session"
 #include <stdatomic.h>
 
+#include "base/cause/cause.h"
 #include "base/log.h"
 #include "agent/node/session/masters_file.h"
 #include "agent/node/session/session_impl.h"
@@ -418,7 +419,8 @@ static void on_down(void *data, const struct err *e)
 	wait = choose_next(s, was_connected);
 	if (e != NULL && ((was_connected && !s->moving) || s->choice.failed == s->choice.count))
 		log_warn("no connection to a master", LOG_STR("node", s->node),
-			 LOG_STR("master", s->master), LOG_ERR(e));
+			 LOG_STR("master", s->master), LOG_ERR(e),
+			 LOG_STR("cause", cause_name(e->cause)));
 	loop_timer_start(&s->connect, wait);
 	list_init(&lost);
 	list_splice_back(&lost, &s->sent);

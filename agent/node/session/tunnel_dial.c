@@ -20,7 +20,7 @@ static struct err *describe_failure(const struct tunnel_dial *d, const struct er
 	if (e != NULL && e->code == ERR_CANCELED)
 		return err_new(ERR_TIMEOUT, "%s has not answered", to);
 	if (e != NULL)
-		return err_new(e->code, "%s", e->message);
+		return err_copy(e);
 	if (d->status == NODE_TUNNEL_MISDIRECTED)
 		return err_new(ERR_UNAVAILABLE, "%s leads to another master", to);
 	return err_new(ERR_UNAVAILABLE, "%s has answered with status %d%s", to, d->status,

@@ -16,6 +16,7 @@
 #include "agent/pod/test_pod/test_pod_step.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "base/cause/cause.h"
 #include "base/log.h"
 #include "net/http/http.h"
 
@@ -62,11 +63,14 @@ static uint64_t read_clock(const struct test_pod *t)
 /* [fields: unchecked] */
 static struct value describe_report(struct arena *a, struct test_pod_report report)
 {
+	const bool has_passed = strcmp(report.outcome, TEST_POD_PASSED) == 0;
+	const char *advice = has_passed ? "" : "'tripod check' tries again";
 	struct value v = value_object();
 
 	value_set_str(a, &v, "outcome", report.outcome);
 	value_set_str(a, &v, "text", arena_strdup(a, report.text));
-	value_set_str(a, &v, "advice", report.advice);
+	value_set_str(a, &v, "advice", report.cause != NULL ? report.cause->remedy : advice);
+	value_set_nonempty(a, &v, "cause", cause_name(report.cause));
 	return v;
 }
 
@@ -79,7 +83,7 @@ static struct test_pod_report judge_run(const struct test_pod *t, struct arena *
 		if (w == NULL || w->is_placeholder)
 			return (struct test_pod_report){ TEST_POD_FAILED,
 							 "the agent has set it aside",
-							 "report this bug with 'tripod support'" };
+							 CAUSE(DaemonCrashed) };
 		facts.record = &w->record;
 		facts.sandbox_error = w->flow_error;
 	}
@@ -112,8 +116,10 @@ static void advance_run(struct test_pod *t)
 	if (sm_state(&t->sm) == CLEARING && !agent_pods_has(t->pods, TEST_POD_UID))
 		e = add_pod(t, &a);
 	report = e == NULL ? judge_run(t, &a)
-			   : (struct test_pod_report){ TEST_POD_FAILED, e->message,
-						       "check the key clusterDomain" };
+			   : (struct test_pod_report){
+				     TEST_POD_FAILED,
+				     arena_printf(&a, "%s; check the key clusterDomain", e->message)
+			     };
 	if (strcmp(report.outcome, TEST_POD_RUNNING) == 0)
 		return;
 	log_info("the test pod has ended", LOG_STR("outcome", report.outcome),

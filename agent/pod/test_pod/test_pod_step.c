@@ -8,11 +8,10 @@
 #include "agent/pod/test_pod/test_pod_step.h"
 
 #include "api/machinery/codec/json.h"
+#include "base/cause/cause.h"
 
 #define RETRIES_MS  5000 /* The pod's worker repeats a failed operation meanwhile. */
-#define CAUSE_BYTES 1000
-
-#define RUNTIME_ADVICE "check the container runtime; the agent's log and 'dmesg' may say more"
+#define ERROR_BYTES 1000
 
 struct test_pod_plan test_pod_plan(struct arena *a, const struct test_pod_node *node)
 {
@@ -71,13 +70,13 @@ const char *test_pod_manifest(struct arena *a, const struct test_pod_plan *plan)
 			    arena_json_text(a, &args));
 }
 
-static const char *add_cause(struct arena *a, const char *text, const char *cause)
+static const char *add_error(struct arena *a, const char *text, const char *error)
 {
-	const struct bytes trimmed = bytes_trim(BYTES_STR(cause ?: ""), " \n");
+	const struct bytes trimmed = bytes_trim(BYTES_STR(error ?: ""), " \n");
 
 	if (trimmed.len == 0)
 		return text;
-	return arena_printf(a, "%s: %.*s", text, (int)min(trimmed.len, CAUSE_BYTES), trimmed.data);
+	return arena_printf(a, "%s: %.*s", text, (int)min(trimmed.len, ERROR_BYTES), trimmed.data);
 }
 
 static struct test_pod_report wait_for(struct arena *a, const struct test_pod_facts *facts,
@@ -87,15 +86,15 @@ static struct test_pod_report wait_for(struct arena *a, const struct test_pod_fa
 		facts->elapsed_ms < TEST_POD_LIMIT_MS ? TEST_POD_RUNNING : TEST_POD_FAILED,
 		arena_printf(a, "still waits for %s after %llu s", what,
 			     (unsigned long long)(facts->elapsed_ms / 1000)),
-		"the machine is very slow, or its runtime hangs; 'tripod check' tries again"
+		CAUSE(RuntimeSlow)
 	};
 }
 
-static struct test_pod_report report_refusal(struct arena *a, const char *cause)
+static struct test_pod_report report_refusal(struct arena *a, const char *error)
 {
 	return (struct test_pod_report){ TEST_POD_NOT_STARTED,
-					 add_cause(a, "a container cannot start", cause),
-					 RUNTIME_ADVICE };
+					 add_error(a, "a container cannot start", error),
+					 CAUSE(RuntimeFailed) };
 }
 
 static struct test_pod_report judge_sandbox(struct arena *a, const struct test_pod_plan *plan,
@@ -106,8 +105,8 @@ static struct test_pod_report judge_sandbox(struct arena *a, const struct test_p
 	/* A CRI runtime pulls an image for it, which an administrator may import later. */
 	return (struct test_pod_report){
 		plan->ends_with_sandbox ? TEST_POD_FAILED : TEST_POD_NOT_STARTED,
-		add_cause(a, "a pod cannot get its sandbox", facts->sandbox_error),
-		"check the container runtime, the CNI plugins and the control groups"
+		add_error(a, "a pod cannot get its sandbox", facts->sandbox_error),
+		CAUSE(SandboxRefused)
 	};
 }
 
@@ -115,22 +114,21 @@ static struct test_pod_report judge_exit(struct arena *a, const struct test_pod_
 					 const struct container_end *end)
 {
 	if (end->exit_code == 0)
-		return (struct test_pod_report){ TEST_POD_PASSED, plan->success, "" };
+		return (struct test_pod_report){ TEST_POD_PASSED, plan->success };
 	if (strcmp(end->reason ?: "", "StartError") == 0)
 		return report_refusal(a, end->message);
 	if (end->exit_code == TEST_POD_EXIT_NO_SERVICE)
 		return (struct test_pod_report){
 			TEST_POD_NO_SERVICE,
-			add_cause(a, "a container does not reach the Service kubernetes",
+			add_error(a, "a container does not reach the Service kubernetes",
 				  end->message),
-			"check the firewalls of this machine and of the masters; 'tripod doctor' "
-			"examines the network"
+			CAUSE(ServicesUnreachable)
 		};
 	return (struct test_pod_report){
 		TEST_POD_FAILED,
-		add_cause(a, arena_printf(a, "a container ended with status %d", end->exit_code),
+		add_error(a, arena_printf(a, "a container ended with status %d", end->exit_code),
 			  end->message),
-		RUNTIME_ADVICE
+		CAUSE(RuntimeFailed)
 	};
 }
 
@@ -145,21 +143,19 @@ struct test_pod_report test_pod_step(struct arena *a, const struct test_pod_plan
 	ASSERT(r->count == 1);
 	c = &r->containers[0];
 	if (r->fail_reason != NULL)
-		return (struct test_pod_report){
-			TEST_POD_FAILED, add_cause(a, "the agent ended it", r->fail_message),
-			"'tripod check' tries again"
-		};
+		return (struct test_pod_report){ TEST_POD_FAILED, add_error(a, "the agent ended it",
+									    r->fail_message) };
 	if (c->phase == CONTAINER_EXITED)
 		return judge_exit(a, plan, &c->end);
 	if (r->sandbox != SANDBOX_READY)
 		return judge_sandbox(a, plan, facts);
 	if (plan->ends_with_sandbox)
-		return (struct test_pod_report){ TEST_POD_PASSED, plan->success, "" };
+		return (struct test_pod_report){ TEST_POD_PASSED, plan->success };
 	if (c->pull_failed_ms != 0)
 		return (struct test_pod_report){ TEST_POD_FAILED,
-						 add_cause(a, "its image cannot be built",
+						 add_error(a, "its image cannot be built",
 							   c->waiting_message),
-						 "check the disk of the agent's directory" };
+						 CAUSE(BuiltinImageFailed) };
 	if (c->phase == CONTAINER_NONE && c->waiting_message != NULL &&
 	    facts->elapsed_ms >= RETRIES_MS)
 		return report_refusal(a, c->waiting_message);

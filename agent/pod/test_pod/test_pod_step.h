@@ -27,7 +27,8 @@ struct test_pod_facts {
 	uint64_t elapsed_ms;
 };
 struct test_pod_report {
-	const char *outcome, *text, *advice;
+	const char *outcome, *text;
+	const struct cause *cause; /* NULL: it has passed, or the cause is not known. */
 };
 /* The result does not borrow from the facts. */
 struct test_pod_report test_pod_step(struct arena *a, const struct test_pod_plan *plan,

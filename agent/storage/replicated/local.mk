@@ -27,7 +27,7 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/kernel/storage.c \
 	agent/storage/replicated/kernel/sysfs.c \
 	agent/storage/replicated/kernel/top.c \
-	agent/storage/replicated/kernel/way_back.c \
+	agent/storage/replicated/kernel/way_back_adapter.c \
 	agent/storage/replicated/layout.c \
 	agent/storage/replicated/layout.h \
 	agent/storage/replicated/process.c \

@@ -16,7 +16,7 @@
 
 #define TEST_POD_LIMIT_MS 180000 /* Of a run, without the removal of its pod. */
 
-/* A report has `text`, `advice` and one of these as `outcome`. */
+/* A report has `text`, `advice`, the name of its `cause` if that is known, and one of these as `outcome`. */
 #define TEST_POD_RUNNING     "Running"
 #define TEST_POD_PASSED      "Passed"
 #define TEST_POD_NOT_STARTED "NotStarted" /* No other pod would start either. */

@@ -14,6 +14,7 @@
 #include "api/machinery/tripod/wireguard_key.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
+#include "base/cause/cause.h"
 #include "net/tls/pki.h"
 
 #define MIRROR "kubernetes.io/config.mirror"
@@ -397,9 +398,11 @@ static struct err *admit_node(const struct node_write *run)
 				run->node);
 		labels = changed_labels(run);
 		if (labels != NULL)
-			return restriction_error(
-				run, "node \"%s\" is not allowed to set the following labels: %s",
-				run->node, labels);
+			return err_because(CAUSE(NodeInvalid),
+					   restriction_error(run,
+							     "node \"%s\" is not allowed to set "
+							     "the following labels: %s",
+							     run->node, labels));
 	}
 	if (run->ad->operation == OPERATION_UPDATE) {
 		if (value_path(object, "spec.configSource") != NULL &&

@@ -5,6 +5,7 @@
 #include "api/machinery/status.h"
 #include "api/machinery/tripod/own_names.h"
 #include "api/server/auth/auth.h"
+#include "base/cause/cause.h"
 #include "net/tls/pki.h"
 #include "proto/out/tripod/orders.pb-c.h"
 
@@ -51,10 +52,11 @@ struct err *removed_check_node(struct store *s, const struct user *u, int64_t no
 	    (!removed_has(s, REMOVED_NODES_PREFIX, node) &&
 	     removed_issue_time_s(u, not_before_s) >= removed_revocation_s(s, node)))
 		return NULL;
-	return status_new(
-		ERR_UNAUTHORIZED, 401, "Unauthorized", 0,
-		"node %s was removed from the cluster: run 'tripod reset' there and join again",
-		node);
+	return err_because(CAUSE(MachineRemoved),
+			   status_new(ERR_UNAUTHORIZED, 401, "Unauthorized", 0,
+				      "node %s was removed from the cluster: run 'tripod reset' "
+				      "there and join again",
+				      node));
 }
 
 static void add_deletion(struct arena *a, Tripod__Log__Txn *txn, char *key)

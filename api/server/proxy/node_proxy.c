@@ -194,8 +194,9 @@ static void on_done(struct http_request *request, const struct err *e)
 	else if (e != NULL && p->status == 0 && p->target.pod.pod != NULL)
 		respond_error(r, pod_error(e->message));
 	else if (e != NULL && p->status == 0)
-		respond_error(r, status_new(ERR_INTERNAL, 500, "InternalError", 0, "%s: %s", p->url,
-					    e->message));
+		respond_error(r,
+			      err_because(e->cause, status_new(ERR_INTERNAL, 500, "InternalError",
+							       0, "%s: %s", p->url, e->message)));
 	else if (r->x != NULL)
 		http_abort(r->x); /* Shows the client that the response is incomplete. */
 	end_proxy(p);

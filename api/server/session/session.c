@@ -19,6 +19,7 @@
 #include "api/server/server_impl.h"
 #include "api/server/session/probe_reports.h"
 #include "api/server/usage/usage.h"
+#include "base/cause/cause.h"
 #include "base/metrics.h"
 #include "base/progress.h"
 #include "proto/out/tripod/agent.desc.h"
@@ -189,12 +190,15 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 	TRY(api_authenticate(&r));
 	node = user_node_name(&r.user);
 	if (node == NULL || node[0] == '\0')
-		return err_new(ERR_FORBIDDEN,
-			       "a session requires the identity of a node, not \"%s\"",
-			       r.user.name);
+		return err_because(CAUSE(NodeNameMismatch),
+				   err_new(ERR_FORBIDDEN,
+					   "a session requires the identity of a node, not \"%s\"",
+					   r.user.name));
 	if (strcmp(node, m->node) != 0)
-		return err_new(ERR_FORBIDDEN, "the certificate does not belong to node \"%s\"",
-			       m->node);
+		return err_because(CAUSE(NodeNameMismatch),
+				   err_new(ERR_FORBIDDEN,
+					   "the certificate does not belong to node \"%s\"",
+					   m->node));
 	if (strlen(m->user_agent) > USER_AGENT_MAX || !session_text_is_plain(m->user_agent, ' '))
 		return err_new(ERR_BAD_REQUEST, "user_agent is not a valid header value");
 	if (!session_table_admits(s->server->config.sessions))

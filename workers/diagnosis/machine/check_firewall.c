@@ -108,19 +108,24 @@ static void add_port_command(const struct wall *w, const struct port *port, cons
 			   port->internal ? "-s NODES " : "", protocol, number);
 }
 
-static void add_warning(const struct wall *w, struct buf *commands, const char *what)
+/* blocked: words for doctor, such as "pods", "80/tcp" and "udp". */
+static void add_warning(const struct wall *w, struct buf *commands, const char *what,
+			const char *blocked)
 {
 	struct arena *a = &w->check->arena;
-	const char *advice;
+	const size_t index = w->check->count;
+	const char *script;
 
 	if (w->listing->kind == FIREWALL_FIREWALLD)
 		buf_add_str(commands, "; firewall-cmd --reload");
-	advice = arena_strndup(a, (const char *)commands->data, commands->len);
-	check_add(w->check, FINDING_WARNING, "firewall", advice, "%s blocks %s%s", wall_name(w),
+	script = arena_strndup(a, (const char *)commands->data, commands->len);
+	check_add(w->check, FINDING_WARNING, "firewall", script, "%s blocks %s%s", wall_name(w),
 		  what,
-		  strstr(advice, "NODES") != NULL
+		  strstr(script, "NODES") != NULL
 			  ? " (NODES is the network of the cluster's machines)"
 			  : "");
+	if (w->check->count > index)
+		w->check->findings[index].part = blocked;
 }
 
 static void check_ports(const struct wall *w)
@@ -128,7 +133,7 @@ static void check_ports(const struct wall *w)
 	const struct firewall_listing *l = w->listing;
 	struct port ports[PORTS_MAX];
 	scoped_buf commands = { 0 };
-	const char *list = NULL;
+	const char *list = NULL, *blocked = "ports";
 
 	for (size_t i = 0, count = list_ports(w->check, ports); i < count; i++) {
 		const struct port *p = &ports[i];
@@ -141,9 +146,12 @@ static void check_ports(const struct wall *w)
 		list = arena_printf(&w->check->arena, "%s %lld/%s",
 				    list == NULL ? "the ports" : list, (long long)p->number,
 				    protocol_name(p->protocol));
+		blocked = arena_printf(&w->check->arena, "%s %lld/%s %s", blocked,
+				       (long long)p->number, protocol_name(p->protocol),
+				       protocol_name(p->protocol));
 	}
 	if (list != NULL)
-		add_warning(w, &commands, list);
+		add_warning(w, &commands, list, blocked);
 }
 
 static bool blocks_gateway(const struct wall *w)
@@ -177,7 +185,7 @@ static void check_gateways(const struct wall *w)
 				      dash ? '-' : ':',
 				      GATEWAY_PROXY_PORT_FIRST + GATEWAY_PROXY_PORTS - 1),
 			 &commands);
-	add_warning(w, &commands, "ports of Gateways");
+	add_warning(w, &commands, "ports of Gateways", "gateways");
 }
 
 /* firewalld refuses changes of its table; its zone `trusted` takes the place of our rule. */
@@ -192,7 +200,7 @@ static void check_zone(const struct wall *w)
 	buf_add_str(&commands, "firewall-cmd --permanent --zone=trusted --add-source=NODES");
 	for (size_t len; (len = strcspn(pods, ",")) > 0; pods += len + (pods[len] == ','))
 		buf_printf(&commands, " --add-source=%.*s", (int)len, pods);
-	add_warning(w, &commands, "connections of pods and of the other machines");
+	add_warning(w, &commands, "connections of pods and of the other machines", "pods");
 }
 
 static void check_chains(const struct wall *w)
@@ -225,7 +233,7 @@ static void check_chains(const struct wall *w)
 			buf_printf(&commands, " %s", rule[k]);
 	}
 	if (commands.len > 0)
-		add_warning(w, &commands, "connections of pods");
+		add_warning(w, &commands, "connections of pods", "pods");
 }
 
 /* Which port a pod needs is known only to the judges. With firewalld, check_zone covers all. */

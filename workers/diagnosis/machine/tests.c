@@ -28,12 +28,16 @@ struct value check_describe(struct arena *a, const struct check *c)
 {
 	struct value list = value_list();
 
-	for (const struct finding *f = c->findings; f < c->findings + c->count; f++)
-		value_append(a, &list,
-			     OBJECT_OF(a, { "level", value_str(finding_level_name(f->level)) },
-				       { "subject", value_str(f->subject) },
-				       { "text", value_str(f->text) },
-				       { "advice", value_str(f->advice) }));
+	for (const struct finding *f = c->findings; f < c->findings + c->count; f++) {
+		struct value item = OBJECT_OF(
+			a, { "level", value_str(finding_level_name(f->level)) },
+			{ "subject", value_str(f->subject) }, { "text", value_str(f->text) },
+			{ "advice", value_str(f->advice) });
+
+		if (f->part != NULL)
+			value_set_str(a, &item, "part", f->part);
+		value_append(a, &list, item);
+	}
 	return value_copy_deep(a, &list);
 }
 
