@@ -6,6 +6,7 @@
  */
 #include "api/machinery/custom/custom_rules.h"
 
+#include "api/machinery/cel/cel_ast.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/field_path.h"
 #include "base/array.h"

@@ -5,6 +5,7 @@
  */
 #include <unistd.h>
 
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "proto/out/grpc/reflection_v1.pb-c.h"
 #include "tests/unit/net/fixture.h"
@@ -59,6 +60,7 @@ TEST(grpc, unary_calls_are_answered)
 	CHECK_STR(t[1].first, "later");
 	CHECK_INT(t[2].status, 9);
 	CHECK_INT(t[2].code, ERR_PRECONDITION);
+	CHECK(t[2].cause == CAUSE(DiskFull));
 	CHECK_INT(t[2].messages, 0);
 	CHECK_STR(t[2].error, "not 100% good: \xc3\xa9\n");
 	CHECK_INT(t[3].status, 0);

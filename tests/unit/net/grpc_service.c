@@ -2,6 +2,7 @@
 /* See grpc_service.h. */
 #include "tests/unit/net/grpc_service.h"
 
+#include "base/cause/cause.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 
 atomic_int service_calls, service_dones, service_messages;
@@ -75,7 +76,8 @@ static void later(struct grpc_call *call, const ProtobufCMessage *m)
 static void fail(struct grpc_call *call, const ProtobufCMessage *m)
 {
 	job_of(call);
-	grpc_finish(call, err_new(ERR_PRECONDITION, "not 100%% good: \xc3\xa9\n"));
+	grpc_finish(call, err_because(CAUSE(DiskFull),
+				      err_new(ERR_PRECONDITION, "not 100%% good: \xc3\xa9\n")));
 }
 
 static void hold(struct grpc_call *call, const ProtobufCMessage *m)
@@ -303,6 +305,7 @@ static void on_done(struct grpc_client_call *call, int status, const struct err 
 	CHECK((status == 0) == (e == NULL));
 	t->status = status;
 	t->code = e == NULL ? ERR_OK : e->code;
+	t->cause = e == NULL ? NULL : e->cause;
 	if (e != NULL)
 		snprintf(t->error, sizeof(t->error), "%s", e->message);
 	t->call = NULL;

@@ -46,6 +46,7 @@ struct test_call {
 	struct buf packed;          /* The last one. */
 	int status;                 /* -2 before on_done. */
 	enum err_code code;
+	const struct cause *cause;
 	char error[300];
 	int writable;
 	int cancel_at; /* Cancels when this many messages came; 0 = never. */
