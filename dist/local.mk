@@ -18,7 +18,7 @@ doc_DATA = $(srcdir)/README.md $(srcdir)/CONTRIBUTING.md $(srcdir)/SECURITY.md $
 manualdir = $(docdir)
 nobase_dist_manual_DATA = $(wildcard $(srcdir)/docs/*.md $(srcdir)/docs/*.png $(srcdir)/docs/*/*.md)
 examplesdir = $(docdir)/examples
-examples_DATA = $(wildcard $(srcdir)/examples/*.yaml)
+examples_DATA = $(wildcard $(srcdir)/examples/*.yaml $(srcdir)/examples/*.md)
 
 # Made from the tables of commands and of configuration keys.
 man_MANS = dist/tripod.1 dist/tripod-config.5

@@ -210,7 +210,7 @@ static const struct health_case workloads[] = {
 						  "phase: Pending")),
 	  "warning volume s/x; effect pod s/x", "nodeName" },
 	{ OBJECTS("statefulsets: [{" META(OLD) "spec: {replicas: 1}}]" EVENT(
-		  "FailedCreate", "violates PodSecurity")),
+		  "FailedCreate", "pods is forbidden: violates PodSecurity \"a\"")),
 	  "warning workload s/x", "Pod Security" },
 	{ OBJECTS("services: [], statefulsets: [{" META(
 		  OLD) "spec: {replicas: 2, serviceName: h}}]"),
@@ -399,16 +399,17 @@ TEST(health, explains_services_and_ingresses)
 #define CALLS(first, second)                                                                       \
 	OBJECTS(HOOK)                                                                              \
 	", status: {hasLeader: true, members: [{webhookCalls: [{who: w, what: 'Post \"timeout\": " \
-	"x509', " first "}]}, {webhookCalls: [{who: w, " second "}]}]}"
+	"x509', cause: TLSUnknownCA, " first "}]}, {webhookCalls: [{who: w, " second "}]}]}"
 
 static const struct health_case webhooks[] = {
 	{ OBJECTS(DEFINITION), "" },
 	{ OBJECTS(DEFINITION ", services: [], endpointslices: []"), "error webhook d",
 	  "s/w does not exist" },
-	{ OBJECTS(DEFINITION) ", trials: [{definition: d, error: 'conversion webhook: expired'}]",
+	{ OBJECTS(DEFINITION) ", trials: [{definition: d, error: e, cause: ConversionFailed, "
+			      "callCause: TLSExpired}]",
 	  "error webhook d", "renew" },
 	{ CALLS("count: 1, agoMs: 5", "count: 0, agoMs: 9"), "error webhook w",
-	  "fit the caBundle" },
+	  "correct the caBundle" },
 	{ CALLS("count: 1, agoMs: 9", "count: 0, agoMs: 5"), "" },
 	{ CALLS("count: 1, agoMs: 999999", "agoMs: 9999999"), "" },
 };
