@@ -9,6 +9,7 @@ cli_libcli_a_SOURCES = \
 	cli/access/dashboard.c \
 	cli/access/token.c \
 	cli/access/user.c \
+	cli/access/user_list.c \
 	cli/backups/actions.h \
 	cli/backups/age.c \
 	cli/backups/age.h \
@@ -55,6 +56,8 @@ cli_libcli_a_SOURCES = \
 	cli/client/etcd_lock.h \
 	cli/client/find.c \
 	cli/client/find.h \
+	cli/client/rights.c \
+	cli/client/rights.h \
 	cli/client/state_client.c \
 	cli/client/state_client.h \
 	cli/config_check.c \
@@ -213,7 +216,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/migrate.c \
 	tests/unit/cli/listing.c \
 	tests/unit/cli/preflight.c \
-	tests/unit/cli/restic_text.c \
+	tests/unit/cli/restic_adapter.c \
 	tests/unit/cli/rpc.c \
 	tests/unit/cli/settings.c \
 	tests/unit/cli/times.c \

@@ -8,7 +8,10 @@
 
 #include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
+#include "base/cause/cause.h"
+#include "health/attribution.h"
 #include "health/process/coverage.h"
+#include "health/workloads/kubernetes_adapter.h"
 
 /* Sums of the numbers that machines report cannot overflow, nor can seconds as milliseconds. */
 #define NUMBER_MAX (INT64_MAX / 4096)
@@ -19,9 +22,17 @@ void judge_add(struct judge *j, struct finding f)
 {
 	f.is_effect |= j->finds_effects && f.level != FINDING_SKIPPED;
 	health_findings_add(j->a, &j->found, f);
+	judge_attribute(j, &j->found.items[j->found.count - 1]);
 	if (f.level == FINDING_ERROR && !f.is_effect)
 		value_set(j->a, &j->blamed, j->found.items[j->found.count - 1].subject,
 			  value_bool(true));
+}
+
+struct explanation judge_explain_cause(const struct cause *cause)
+{
+	if (cause == NULL)
+		return UNEXPLAINED;
+	return (struct explanation){ cause->text, cause->remedy };
 }
 
 struct finding judge_because(const struct judge *j, struct finding f, struct explanation why)
@@ -210,29 +221,32 @@ const struct value *judge_find_probe(const struct value *machine, const char *ty
 
 /* ---- indexes ---- */
 
-static void keep_newest(struct judge *j, struct value *index, const struct value *event)
+static void keep_newest(struct judge *j, struct value *index, const char *key,
+			const struct value *event)
 {
-	const char *uid = judge_text(j, event, "involvedObject.uid");
-
-	if (uid[0] != '\0' && strcmp(judge_text(j, event, "lastTimestamp"),
-				     judge_text(j, value_get(index, uid), "lastTimestamp")) >= 0)
-		value_set(j->a, index, uid, *event);
+	if (strcmp(judge_text(j, event, "lastTimestamp"),
+		   judge_text(j, value_get(index, key), "lastTimestamp")) >= 0)
+		value_set(j->a, index, key, *event);
 }
 
 static void index_events(struct judge *j)
 {
 	VALUE_FOR(event, judge_list(j, "events")) {
-		const struct bytes message = value_get_bytes(event, "message");
 		const struct value *reason = value_get(event, "reason");
+		const char *uid = judge_text(j, event, "involvedObject.uid");
+		const char *container =
+			strchr(judge_text(j, event, "involvedObject.fieldPath"), '{');
+		const char *probe = kubernetes_failed_probe(value_get_bytes(event, "message"));
 
-		if (value_is(value_get(event, "type"), "Normal"))
+		if (uid[0] == '\0' || value_is(value_get(event, "type"), "Normal"))
 			continue;
-		if (bytes_has_prefix(message, BYTES_STR("Liveness probe")) ||
-		    bytes_has_prefix(message, BYTES_STR("Startup probe")))
-			keep_newest(j, &j->fatal_probes, event);
+		keep_newest(j, &j->container_events,
+			    arena_printf(j->a, "%s %s %s", uid, container ?: "{}",
+					 probe ?: value_cstr(j->a, reason)),
+			    event);
 		/* These are repeated, and would hide the event with the cause. */
 		if (!value_is(reason, "BackOff") && !value_is(reason, "DNSConfigForming"))
-			keep_newest(j, &j->events, event);
+			keep_newest(j, &j->events, uid, event);
 	}
 }
 
@@ -346,6 +360,7 @@ static void judge_objects(struct judge *j)
 	/* While writes are refused, no status is current. */
 	j->finds_effects = judge_has_error(j, "store");
 	judge_deletions(j);
+	judge_attribute_deletions(j);
 	judge_volumes(j);
 	judge_storage_use(j);
 	judge_access(j);
@@ -367,18 +382,35 @@ static void judge_objects(struct judge *j)
 		      "look for very large ones, and check the others with 'kubectl describe'");
 }
 
-struct findings health_judge(struct arena *a, const struct value *facts)
+static struct judge begin_judging(struct arena *a, const struct value *facts,
+				  struct judge_effort *effort)
 {
 	struct judge j = { .a = a, .facts = facts, .now_ms = judge_number(facts, "nowMs") };
 
-	j.blamed = j.ports = j.events = j.fatal_probes = value_object();
+	j.blamed = j.ports = j.events = j.container_events = value_object();
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	j.homes = j.addresses = j.running = j.last_words = value_object();
 	j.completions = j.certified = value_object();
-	j.effort = ARENA_NEW(a, struct judge_effort);
+	j.effort = effort;
 	j.effort->ns = BYTES("", 0);
 	j.effort->searches.shares = j.effort->comparisons.shares = value_object();
 	index_facts(&j);
+	return j;
+}
+
+struct findings judge_namespace_alone(struct arena *a, const struct value *facts,
+				      struct judge_effort *effort)
+{
+	struct judge j = begin_judging(a, facts, effort);
+
+	judge_objects(&j);
+	return j.found;
+}
+
+struct findings health_judge(struct arena *a, const struct value *facts)
+{
+	struct judge j = begin_judging(a, facts, ARENA_NEW(a, struct judge_effort));
+
 	judge_clocks(&j);
 	judge_store(&j);
 	judge_masters(&j);
@@ -398,5 +430,7 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	judge_node_services(&j);
 	judge_extensions(&j);
 	judge_objects(&j);
+	if (value_true(value_get(facts, "wantsWordings")))
+		judge_add_wordings(&j);
 	return j.found;
 }

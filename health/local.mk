@@ -2,6 +2,8 @@
 noinst_LIBRARIES += health/libhealth.a
 health_libhealth_a_CPPFLAGS = $(daemon_libdaemon_a_CPPFLAGS)
 health_libhealth_a_SOURCES = \
+	health/attribution.c \
+	health/attribution.h \
 	health/checks.tbl \
 	health/examine/examination.c \
 	health/examine/examination.h \
@@ -19,6 +21,8 @@ health_libhealth_a_SOURCES = \
 	health/finding.c \
 	health/finding.h \
 	health/health.h \
+	health/ingress/events_adapter.c \
+	health/ingress/events_adapter.h \
 	health/ingress/judge_acme.c \
 	health/ingress/judge_ingresses.c \
 	health/ingress/judge_routing.c \
@@ -31,8 +35,6 @@ health_libhealth_a_SOURCES = \
 	health/masters/judge_extensions.c \
 	health/masters/judge_masters.c \
 	health/masters/judge_store.c \
-	health/network/destination.c \
-	health/network/destination.h \
 	health/network/judge_addresses.c \
 	health/network/judge_destinations.c \
 	health/network/judge_exposure.c \
@@ -65,13 +67,20 @@ health_libhealth_a_SOURCES = \
 	health/process/steps.h \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
+<<<<<<< HEAD
+	health/wording.c \
+=======
+	health/workloads/conditions_adapter.c \
+	health/workloads/conditions_adapter.h \
+>>>>>>> becbb0ea6
 	health/workloads/judge_access.c \
 	health/workloads/judge_clients.c \
 	health/workloads/judge_containers.c \
 	health/workloads/judge_pods.c \
 	health/workloads/judge_references.c \
 	health/workloads/judge_scheduling.c \
-	health/workloads/judge_setup.c \
 	health/workloads/judge_workloads.c \
+	health/workloads/kubernetes_adapter.c \
+	health/workloads/kubernetes_adapter.h \
 	health/workloads/references.c
 $(health_libhealth_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

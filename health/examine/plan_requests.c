@@ -19,9 +19,7 @@
 #define SECRETS_MAX        256  /* Each is a request. */
 #define OWN_SECRETS_MAX    4096 /* A master has them in memory. */
 #define LOGS_MAX           128
-#define LOGS_OF_A_POD      3
 #define LOG_QUERY          "tailLines=25&limitBytes=32768"
-#define RECENT_QUERY       "sinceSeconds=300"
 #define SCHEMA_DEPTH_MAX   8
 
 struct value health_list_webhooks(struct arena *a, const struct value *facts)
@@ -342,27 +340,9 @@ static struct value take_turns(struct arena *a, const struct value *wanted, size
 	return names;
 }
 
-/* Only for a pod that fails or has logged an error. */
-static void want_variables(struct arena *a, const struct value *facts, const struct value *pod,
-			   struct value *wanted)
-{
-	const char *log = health_name_log(a, pod);
-	scoped_arena scratch = { 0 };
-	struct value references;
-
-	if (value_get(value_get(facts, "logs"), log) == NULL &&
-	    value_get(value_get(facts, "complaints"), log) == NULL)
-		return;
-	references = health_list_references(&scratch, pod);
-	VALUE_FOR(r, &references)
-		if (value_is(value_get(r, "kind"), "Secret") &&
-		    value_is(value_get(r, "use"), "variable"))
-			want_secret(a, pod, value_get(r, "name"), wanted);
-}
-
 struct value health_plan_secrets(struct arena *a, const struct value *facts)
 {
-	struct value wanted = value_object(), seen = value_object();
+	struct value wanted = value_object();
 
 	VALUE_FOR(ingress, value_path(facts, "objects.ingresses"))
 		VALUE_FOR(tls, value_path(ingress, "spec.tls"))
@@ -371,13 +351,6 @@ struct value health_plan_secrets(struct arena *a, const struct value *facts)
 		if (value_is(value_path(pod, "status.phase"), "Pending"))
 			VALUE_FOR(secret, value_path(pod, "spec.imagePullSecrets"))
 				want_secret(a, pod, value_get(secret, "name"), &wanted);
-	VALUE_FOR(pod, value_path(facts, "objects.pods")) {
-		const char *log = health_name_log(a, pod);
-
-		if (value_get(&seen, log) == NULL)
-			want_variables(a, facts, pod, &wanted);
-		value_set(a, &seen, log, value_bool(true));
-	}
 	return take_turns(a, &wanted, health_secrets_max(facts));
 }
 
@@ -464,25 +437,5 @@ struct value health_plan_logs(struct arena *a, const struct value *facts)
 			want_log(a, pod, c, wants_previous ? "previous=true" : "previous=false",
 				 &plan);
 	}
-	return plan.requests;
-}
-
-/* First containers come first, in case there are too many. */
-struct value health_plan_recent_logs(struct arena *a, const struct value *facts)
-{
-	struct log_plan plan = begin_log_plan(a, facts);
-	struct value chosen = value_list();
-
-	VALUE_FOR(pod, value_path(facts, "objects.pods"))
-		if (condition_is(value_get(pod, "status"), "Ready", "True") &&
-		    choose_pod(a, pod, &plan))
-			value_append(a, &chosen, *pod);
-	for (size_t i = 0; i < LOGS_OF_A_POD; i++)
-		VALUE_FOR(pod, &chosen) {
-			const struct value *c = value_at(value_path(pod, "spec.containers"), i);
-
-			if (c != NULL)
-				want_log(a, pod, c, RECENT_QUERY, &plan);
-		}
 	return plan.requests;
 }

@@ -3,13 +3,13 @@
  * findings that the process for health checks returns. */
 #include "api/machinery/codec/json.h"
 #include "daemon/client/terminal.h"
-#include "health/network/destination.h"
 #include "health/explain.h"
 #include "health/finding.h"
 #include "health/process/coverage.h"
 #include "health/process/steps.h"
 #include "health/examine/protocol.h"
 #include "health/examine/sockets.h"
+#include "health/workloads/kubernetes_adapter.h"
 #include "tests/fuzz/fuzz.h"
 
 static void read_findings(struct arena *a, struct bytes json)
@@ -40,22 +40,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_free char *text = mem_text(BYTES(data, size));
 	struct value sockets = value_list();
-	struct destinations list = { 0 };
 	struct findings found = { 0 };
 	enum protocol_stage first = PROTOCOL_TRYING_TLS, last = PROTOCOL_TRYING_HTTP;
 	scoped_arena a = { 0 };
 
 	read_findings(&a, BYTES(data, size));
-	destinations_find(&a, text, size % 2 == 0, &list);
-	for (const struct destination *d = list.items; d < list.items + list.count; d++) {
-		struct service_name name;
-
-		ASSERT(d->host[strspn(d->host, "abcdefghijklmnopqrstuvwxyz0123456789._-:")] ==
-		       '\0');
-		ASSERT(d->port >= 0 && d->port <= UINT16_MAX);
-		if (destination_split(&a, d->host, &name))
-			ASSERT(strstr(d->host, name.service) != NULL);
-	}
+	(void)kubernetes_failed_probe(BYTES(data, size));
+	ASSERT(strstr(text, kubernetes_read_denial(&a, text).resource) != NULL);
 	(void)sockets_parse(&a, BYTES(data, size), size % 2 == 0, &sockets);
 	ASSERT(sockets.len <= SOCKETS_MAX);
 	health_findings_add(&a, &found, (struct finding){ .text = "", .detail = text });
