@@ -74,6 +74,8 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/memory_trim.c \
 	daemon/memory_trim.h \
 	daemon/memory_trim_step.c \
+	daemon/order_keys.c \
+	daemon/order_keys.h \
 	daemon/order_launch.c \
 	daemon/order_launch.h \
 	daemon/order_restart.c \
@@ -117,6 +119,7 @@ tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/health_crashes.c \
 	tests/unit/daemon/health_masters.c \
 	tests/unit/daemon/health_hosts.c \
+	tests/unit/daemon/health_machines.c \
 	tests/unit/daemon/health_mistakes.c \
 	tests/unit/daemon/health_objects.c \
 	tests/unit/daemon/identity.c \

@@ -8,7 +8,7 @@
 #include "api/machinery/codec/json.h"
 #include "base/log.h"
 #include "base/os/file.h"
-#include "daemon/config/layers.h"
+#include "daemon/config/config_file.h"
 
 static const char *name_copy(struct arena *a, const char *path)
 {

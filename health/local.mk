@@ -47,11 +47,17 @@ health_libhealth_a_SOURCES = \
 	health/network/judge_sockets.c \
 	health/network/pod_paths.c \
 	health/network/pod_paths.h \
+	health/nodes/daemon_log_adapter.c \
+	health/nodes/daemon_log_adapter.h \
+	health/nodes/judge_connections.c \
+	health/nodes/judge_connections.h \
 	health/nodes/judge_crashes.c \
 	health/nodes/judge_local.c \
 	health/nodes/judge_local.h \
 	health/nodes/judge_machines.c \
 	health/nodes/judge_nodes.c \
+	health/nodes/machine_adapter.c \
+	health/nodes/machine_adapter.h \
 	health/process/attempt.c \
 	health/process/child.c \
 	health/process/confine.c \

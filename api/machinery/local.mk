@@ -279,6 +279,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/kept_volume.h \
 	api/machinery/tripod/replicated.c \
 	api/machinery/tripod/replicated.h \
+	api/machinery/tripod/setup_causes.h \
 	api/machinery/tripod/settings_map.c \
 	api/machinery/tripod/settings_map.h \
 	api/machinery/value.c \

@@ -36,6 +36,7 @@ static void try_kubeconfig(struct collection *c, const char *path)
 		value_set(c->a, &c->facts, "kubeconfig",
 			  OBJECT_OF(c->a, { "path", value_str(path) },
 				    { "error", value_str(arena_strdup(c->a, q.masters[0].why)) },
+				    { "code", value_str(err_code_name(q.masters[0].code)) },
 				    { "cause", value_str(cause_name(q.masters[0].cause)) }));
 	query_free(&q);
 	masters_deinit(&masters);

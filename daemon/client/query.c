@@ -70,6 +70,7 @@ static struct err *query_from(struct query *q, size_t first)
 		if (failure == NULL)
 			continue;
 		q->masters[i].cause = failure->cause;
+		q->masters[i].code = failure->code;
 		q->masters[i].has_refused = !request_is_unanswered(failure);
 		q->masters[i].why = failure->code == ERR_TIMEOUT
 					    ? arena_printf(&q->arena, "no response within %d s",

@@ -16,7 +16,8 @@ struct master_status {
 	Tripod__V1__ClusterStatus *answer; /* NULL = down. */
 	const char *why;                   /* Of a member that is down. */
 	const struct cause *cause;         /* Of that; may be NULL. */
-	bool has_refused;                  /* It has answered, but with an error. */
+	enum err_code code;
+	bool has_refused; /* It has answered, but with an error. */
 	/* Wall clock of this machine at the middle of the request, in ms. */
 	int64_t queried_ms;
 	int64_t half_trip_ms; /* The master read its clock at most this long before or after. */

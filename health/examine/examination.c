@@ -10,6 +10,7 @@
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/diagnosis.h"
+#include "base/cause/cause.h"
 #include "daemon/client/terminal.h"
 #include "health/judge.h"
 
@@ -28,6 +29,7 @@ bool examination_take_error(struct arena *a, struct request_job *job, struct val
 	if (text.len == 0)
 		text = BYTES_STR(e->message);
 	value_set_str(a, to, "code", err_code_name(e->code));
+	value_set_nonempty(a, to, "cause", cause_name(e->cause));
 	value_set_str(a, to, "error", arena_text(a, BYTES(text.data, min(text.len, ERROR_BYTES))));
 	return true;
 }

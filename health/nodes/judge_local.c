@@ -91,7 +91,7 @@ static void judge_master(struct judge *j, const struct value *m)
 		(void)judge_ended_daemon(j, CHECK_MemberLost, "master", name);
 }
 
-/* A user may lack rights by intention, but such a refusal has no cause. */
+/* A user may lack rights by intention, so only a failed connection counts. */
 static void judge_kubeconfig(struct judge *j)
 {
 	const char *error = judge_text(j, j->facts, "kubeconfig.error");
@@ -108,7 +108,7 @@ static void judge_kubeconfig(struct judge *j)
 		.is_effect = judge_has_error(j, "master") || judge_has_error(j, "virtual IP")
 	};
 
-	if (cause != NULL)
+	if (value_is(value_path(j->facts, "kubeconfig.code"), "UNAVAILABLE"))
 		judge_add(j,
 			  judge_because(j, f, judge_explain_connection(COMMAND_TO_MASTER, cause)));
 }

@@ -57,7 +57,7 @@ static const struct cause_pattern calls[] = {
 
 static const struct cause_pattern conditions[] = {
 	{ "*cni plugin not initialized*", CAUSE(CNINotConfigured) },
-	{ "Ingress*: *cannot bind socket (Address already in use)*", CAUSE(IngressPortTaken) },
+	{ "Ingress: *Address already in use*", CAUSE(IngressPortTaken) },
 	{ "*: Address already in use", CAUSE(DaemonPortTaken) },
 	{ "* is not installed*", CAUSE(ProgramNotInstalled) },
 	{ "*: Operation not supported", CAUSE(KernelModuleMissing) },
@@ -133,16 +133,21 @@ const char *set_aside_read_name(struct arena *a, const char *text)
 	return end != NULL ? arena_strndup(a, text, (size_t)(end - text)) : text;
 }
 
+static bool has_word(struct arena *a, const char *list, const char *word)
+{
+	return strstr(arena_printf(a, " %s ", list), arena_printf(a, " %s ", word)) != NULL;
+}
+
 bool firewall_warning_blocks(struct arena *a, const struct value *warning, const char *what)
 {
 	const char *blocked = strstr(value_get_cstr(a, warning, "text"), "blocks ");
 
 	if (value_get(warning, "part") != NULL)
-		return words_have(value_get_cstr(a, warning, "part"), what);
+		return has_word(a, value_get_cstr(a, warning, "part"), what);
 	if (blocked == NULL)
 		return false;
 	return strcmp(what, "udp") == 0 ? strstr(blocked, "/udp") != NULL
-					: words_have(blocked, what);
+					: has_word(a, blocked, what);
 }
 
 bool balancer_event_refuses_port(const char *message)

@@ -168,6 +168,7 @@ static void on_close(struct conn *conn, const struct err *e)
 	struct grpc_client *c = conn_data(conn);
 	const struct err *cause = e != NULL ? e : c->error;
 	const char *why = cause != NULL ? cause->message : "the server closed it";
+	const struct cause *typed = cause != NULL ? cause->cause : NULL;
 	const bool is_wanted = grpc_client_is_ending(c);
 
 	c->state = GRPC_CLIENT_GONE;
@@ -178,15 +179,18 @@ static void on_close(struct conn *conn, const struct err *e)
 			grpc_client_call_fail(call, err_code_grpc(ERR_CANCELED),
 					      err_new(ERR_CANCELED, "the client was closed"));
 		else
-			grpc_client_call_fail(call, err_code_grpc(ERR_UNAVAILABLE),
-					      err_new(ERR_UNAVAILABLE, "connection lost: %s", why));
+			grpc_client_call_fail(
+				call, err_code_grpc(ERR_UNAVAILABLE),
+				err_because(typed,
+					    err_new(ERR_UNAVAILABLE, "connection lost: %s", why)));
 	}
 	grpc_client_run_ready(c);
 	if (is_wanted) {
 		c->on_down(c->data, NULL);
 	} else {
 		struct err *down =
-			err_new(ERR_UNAVAILABLE, "connection to %s lost: %s", c->authority, why);
+			err_because(typed, err_new(ERR_UNAVAILABLE, "connection to %s lost: %s",
+						   c->authority, why));
 
 		c->on_down(c->data, down);
 		err_free(down);

@@ -3,7 +3,7 @@
  * findings that the process for health checks returns. */
 #include "api/machinery/codec/json.h"
 #include "daemon/client/terminal.h"
-#include "health/explain.h"
+#include "health/nodes/daemon_log_adapter.h"
 #include "health/finding.h"
 #include "health/process/coverage.h"
 #include "health/process/steps.h"
@@ -50,8 +50,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	(void)sockets_parse(&a, BYTES(data, size), size % 2 == 0, &sockets);
 	ASSERT(sockets.len <= SOCKETS_MAX);
 	health_findings_add(&a, &found, (struct finding){ .text = "", .detail = text });
-	ASSERT(strstr(text, explain_find_last_words(&a, text)) != NULL);
-	ASSERT(strstr(text, explain_find_obstacle(&a, text)) != NULL);
+	ASSERT(strstr(text, daemon_log_find_end(&a, text).message) != NULL);
+	ASSERT(strstr(text, daemon_log_find_obstacle(&a, text).message) != NULL);
 	ASSERT(protocol_step(&first, BYTES(data, size)) != NULL || first == PROTOCOL_TRYING_HTTP);
 	ASSERT(protocol_step(&last, BYTES(data, size)) != NULL);
 	return 0;

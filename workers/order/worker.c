@@ -25,7 +25,7 @@
 #include "base/release.h"
 #include "daemon/client/endpoint.h"
 #include "daemon/client/masters.h"
-#include "daemon/config/layers.h"
+#include "daemon/config/config_file.h"
 #include "daemon/order_keys.h"
 #include "workers/order/reboot.h"
 #include "workers/order/restart.h"

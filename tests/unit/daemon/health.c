@@ -3,6 +3,7 @@
 #include "api/server/settings/alerts.h"
 #include "health/judge.h"
 #include "health/examine/protocol.h"
+#include "health/nodes/daemon_log_adapter.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 
@@ -95,7 +96,7 @@
 		OLD                                                                                \
 		", annotations: {haproxy.org/auth-type: a, " mark                                  \
 		"}") "spec: {ingressClassName: tripod}, status: {loadBalancer: {ingress: [{}]}}}]"
-#define API_FAILS(words)   "status: {members: [{role: down, why: 'certificate " words "'}]}"
+#define API_FAILS(cause)   "status: {members: [{role: down, why: x, cause: " cause "}]}"
 #define AGENT_FAILS(words) MACHINE("code: UNAVAILABLE, error: 'certificate " words "'")
 #define TIMED_OUT          "code: TIMEOUT, error: x"
 #define CONNECTS(ready, from, connected, machine)                                                  \
@@ -118,21 +119,17 @@ static const struct health_case cases[] = {
 		 PROBE("host", "default/kubernetes", "unreachable")),
 	  "warning Service a", "default route" },
 	{ MEMBERS("{name: m, role: down, listens: true}"), "error master m", "hangs" },
-	{ MEMBERS("{name: m, role: down, listens: true, why: certificate}"), "error master m",
-	  "\"'tripod check' there" },
-	{ MEMBERS("{name: m, role: down, why: 'certificate is refused: certificate has expired'}"),
-	  "error master m", "compare 'date'" },
-	{ API_FAILS("is refused: IP address mismatch"), "error certificate ; skipped node ",
-	  "tripod names add" },
-	{ API_FAILS("is refused: hostname mismatch"), "error certificate ; skipped node ",
-	  "tripod names add" },
-	{ API_FAILS("is refused: unable to get local issuer certificate"),
-	  "error certificate ; skipped node ", "a CA that this machine does not know" },
-	{ API_FAILS("tlsv1 alert unknown ca"), "error certificate ; skipped node ",
+	{ MEMBERS("{name: m, role: down, listens: true, cause: TLSCertificateInvalid}"),
+	  "error master m", "is invalid" },
+	{ MEMBERS("{name: m, role: down, cause: TLSExpired}"), "error master m", "compare 'date'" },
+	{ API_FAILS("TLSNameMismatch"), "error certificate ; skipped node ", "tripod names add" },
+	{ API_FAILS("TLSUnknownCA"), "error certificate ; skipped node ",
+	  "a CA that this machine does not know" },
+	{ API_FAILS("TLSAlertUnknownCA"), "error certificate ; skipped node ",
 	  "master does not know the CA" },
-	{ API_FAILS("sslv3 alert certificate expired"), "error certificate ; skipped node ",
+	{ API_FAILS("TLSAlertExpired"), "error certificate ; skipped node ",
 	  "this machine's certificate has expired" },
-	{ API_FAILS("sslv3 alert bad certificate"), "error certificate ; skipped node ",
+	{ API_FAILS("TLSAlertBadCertificate"), "error certificate ; skipped node ",
 	  "the master refuses" },
 	{ AGENT_FAILS("is refused: certificate has expired"), "error certificate a",
 	  "agent's certificate has expired" },
@@ -147,7 +144,7 @@ static const struct health_case cases[] = {
 	{ AGENT_FAILS("sslv3 alert certificate expired"), "error certificate a",
 	  "by the agent's clock" },
 	{ AGENT_FAILS("sslv3 alert bad certificate"), "error certificate a", "check its clock" },
-	{ AGENT_FAILS("x"), "error certificate a", "\"'tripod check' there" },
+	{ AGENT_FAILS("is refused: x"), "error certificate a", "is invalid" },
 	{ CONNECTS("True", "10.0.0.9:4000", "true", TIMED_OUT), "error node a",
 	  "from 10.0.0.9 and does not answer at its Node's address 10.0.2.15" },
 	{ CONNECTS("True", "[fd00::9]:4000", "true", TIMED_OUT), "error node a",
@@ -255,7 +252,7 @@ static const struct health_case cases[] = {
 	{ "status: {members: [{name: m, role: down}, {name: k, role: down}, {name: l}]}",
 	  "error quorum m, k; skipped node ", "1 of 3" },
 	{ "status: {members: [{name: m}, {name: k}]}", "error quorum m, k; skipped node ", "2380" },
-	{ "status: {members: [{role: down, why: certificate has expired}]}",
+	{ "status: {members: [{role: down, cause: TLSAlertExpired}]}",
 	  "error certificate ; skipped node " },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, role: down, witness: true}"),
 	  "error witness k" },
@@ -292,7 +289,7 @@ static const struct health_case cases[] = {
 	  "warning disk space m" },
 	{ MACHINE("code: NOT_FOUND, error: x"), "skipped node a", "too old" },
 	{ MACHINE("code: FORBIDDEN, error: x"), "error API a" },
-	{ MACHINE("code: UNAVAILABLE, error: certificate has expired"), "error certificate a" },
+	{ MACHINE("code: UNAVAILABLE, error: x, cause: TLSExpired"), "error certificate a" },
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 180}]"), "" },
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 50}]"), "warning disk space a", "95%" },
 	{ MACHINE("disks: [{inodes: 1000}], pod: {problem: x}"), "error disk space a", "inodes" },
@@ -300,7 +297,7 @@ static const struct health_case cases[] = {
 	{ MACHINE("disks: [{bytes: 1000}, {bytes: 1000, keptInodes: 500}]"), "error disk space a",
 	  "volumes kept" },
 	{ MACHINE("disks: [{readOnly: true}]"), "error disk a" },
-	{ MEMBERS("{name: m, role: down, why: connection refused}"), "error master m",
+	{ MEMBERS("{name: m, role: down, cause: ConnectionRefused}"), "error master m",
 	  "the machine is up" },
 	{ MEMBERS("{name: m, role: down}") "," ENDED("Cannot assign requested address"),
 	  "error master m", "no longer has its address" },
@@ -315,7 +312,7 @@ static const struct health_case cases[] = {
 	{ ANSWERS("eth1", "true"), "error DNS b", "strict rp_filter" },
 	{ ANSWERS("eth1", "false"), "error DNS b", "\"open port" },
 	{ ANSWERS("eth0", "true"), "error DNS b", "\"open port" },
-	{ "status: {members: [{name: m, role: down, why: 'is refused: certificate has expired'}]}, "
+	{ "status: {members: [{name: m, role: down, cause: TLSExpired}]}, "
 	  "local: [{name: m, checks: [{level: error, subject: certificate, advice: x}]}]",
 	  "error clock m; effect certificate m; skipped node " },
 	{ UPSTREAM("10.244.0.9", "cni0"), "warning DNS a", "in the range of pods" },
@@ -405,7 +402,7 @@ TEST(health, takes_last_words_only_of_the_last_run)
 	scoped_arena a = { 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(logs); i++)
-		CHECK_STR(explain_find_last_words(&a, logs[i][0]), logs[i][1]);
+		CHECK_STR(daemon_log_find_end(&a, logs[i][0]).message, logs[i][1]);
 }
 
 TEST(health, shows_only_the_hosts_of_urls)

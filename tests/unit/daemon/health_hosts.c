@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Mistakes of machines and their surroundings, each beside similar states that must stay silent. */
-#include "health/explain.h"
+#include "health/nodes/daemon_log_adapter.h"
 #include "health/examine/plan.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
@@ -30,8 +30,8 @@ TEST(health, reads_why_a_daemon_has_ended_or_waits)
 	scoped_arena a = { 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		CHECK_STR(explain_find_last_words(&a, cases[i].log), cases[i].words);
-		CHECK_STR(explain_find_obstacle(&a, cases[i].log), cases[i].obstacle);
+		CHECK_STR(daemon_log_find_end(&a, cases[i].log).message, cases[i].words);
+		CHECK_STR(daemon_log_find_obstacle(&a, cases[i].log).message, cases[i].obstacle);
 	}
 }
 
@@ -49,31 +49,36 @@ TEST(health, reads_why_a_daemon_has_ended_or_waits)
 TEST(health, names_why_a_machine_takes_no_part)
 {
 	static const struct health_case cases[] = {
-		{ JOINS("10.0.0.11:6443", "timed out"), "error node a", "masters are at 10.0.0.1" },
-		{ JOINS("10.0.0.1:6443", "timed out"), "error node a", "get no answer" },
+		{ JOINS("10.0.0.11:6443", "connecting to x timed out"), "error node a",
+		  "masters are at 10.0.0.1" },
+		{ JOINS("10.0.0.1:6443", "connecting to x timed out"), "error node a",
+		  "get no answer" },
 		{ JOINS("10.0.0.1:443", "connection refused"), "error node a",
 		  "are at 10.0.0.1:6443" },
 		{ JOINS("10.0.0.1", "connection refused"), "error node a", "are refused" },
 		{ JOINS("x", "network is unreachable"), "error node a", "default route" },
-		{ JOINS("x", "alert unknown ca"), "error node a", "different CAs" },
-		{ JOINS("x", "hostname mismatch"), "error node a", "names add" },
-		{ JOINS("x", "failed calling webhook: timed out"), "error node a", "its Node" },
+		{ JOINS("x", "tlsv1 alert unknown ca"), "error node a", "different CAs" },
+		{ JOINS("x", "certificate is refused: hostname mismatch"), "error node a",
+		  "names add" },
+		{ JOINS("x", "failed calling webhook x: timed out"), "error node a", "its Node" },
 		{ JOINS("x", "unheard of"), "error node a", "unheard of" },
 		{ JOINS("x", ""), "" },
 		{ "status: {hasLeader: true, agents: [{name: a, connected: true}]}, local: [{name: "
 		  "a, agentObstacle: x}]",
 		  "" },
 		{ ENDED("agent", "has the controller memory"), "error node a", "cgroup_enable" },
-		{ ENDED("agent", "runc is not installed"), "error node a", "names the package" },
+		{ ENDED("agent", "the program runc is not installed"), "error node a",
+		  "names the package" },
 		{ ENDED("master", "Input/output error"), "error master a", "disk has failed" },
-		{ ENDED("master", "was removed"), "" },
-		{ CONDITIONS("{type: Ready, status: 'False', message: 'cni: no configuration'}"),
+		{ ENDED("master", "it was removed from the cluster"), "" },
+		{ CONDITIONS(
+			  "{type: Ready, status: 'False', message: 'cni plugin not initialized'}"),
 		  "error node a", "install a provider" },
-		{ CONDITIONS(READY ", {type: SetupIncomplete, status: 'True', message: 'haproxy: "
+		{ CONDITIONS(READY ", {type: SetupIncomplete, status: 'True', message: 'Ingress: "
 				   "Address already in use'}"),
 		  "warning node a", "port of the Ingress" },
-		{ "kubeconfig: {error: 'connection lost: alert certificate expired'}",
-		  "warning kubeconfig ", "has expired" },
+		{ "kubeconfig: {code: UNAVAILABLE, cause: TLSAlertExpired}", "warning kubeconfig ",
+		  "has expired" },
 		{ "kubeconfig: {error: forbidden}", "" },
 	};
 

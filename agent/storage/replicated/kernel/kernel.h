@@ -173,7 +173,7 @@ struct err *top_update(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_update_locked(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_remove(const struct kernel_volume *k) MUST_CHECK; /* With snapshots and mounts. */
 
-/* ---- way_back.c ---- */
+/* ---- way_back_adapter.c ---- */
 bool way_back_is_open(void); /* Never waits for a gate. */
 bool way_back_lacks_top(void);
 
