@@ -40,6 +40,7 @@
 #include "daemon/memory_trim.h"
 #include "daemon/host.h"
 #include "daemon/identity.h"
+#include "daemon/order_keys.h"
 #include "daemon/order_launch.h"
 #include "daemon/client/renew.h"
 #include "daemon/order_restart.h"
@@ -457,8 +458,10 @@ static void on_wake(void *data)
 	struct daemon *d = data;
 	const uint64_t order = atomic_exchange(&d->open_order, 0);
 
-	if (order != 0)
+	if (order != 0) {
+		order_keys_save(d->config_path, &d->config);
 		order_launch_for(order);
+	}
 	if (atomic_exchange(&d->wants_renewal, false))
 		renew_certificates(d);
 }
@@ -571,12 +574,12 @@ struct err *agent_main(const struct daemon_options *options)
 	struct daemon *d;
 	struct err *e;
 
-	TRY(follow_agent_address(options->config));
+	TRY(daemon_log_end(follow_agent_address(options->config)));
 	d = NEW(struct daemon);
 	e = config_agent_load(options->config, &d->config);
 	if (e != NULL) {
 		free(d);
-		return e;
+		return daemon_log_end(e);
 	}
 	d->config_path = options->config;
 	sem_init(&d->opened, 0, 0);
@@ -595,5 +598,5 @@ struct err *agent_main(const struct daemon_options *options)
 	if (e == NULL)
 		e = run_until_signal(d, &end);
 	stop_agent(d);
-	return end == DAEMON_RESTARTS ? daemon_restart("agent", options) : e;
+	return end == DAEMON_RESTARTS ? daemon_restart("agent", options) : daemon_log_end(e);
 }

@@ -15,7 +15,9 @@ struct master_status {
 	ProtobufCAllocator allocator;
 	Tripod__V1__ClusterStatus *answer; /* NULL = down. */
 	const char *why;                   /* Of a member that is down. */
-	bool has_refused;                  /* It has answered, but with an error. */
+	const struct cause *cause;         /* Of that; may be NULL. */
+	enum err_code code;
+	bool has_refused; /* It has answered, but with an error. */
 	/* Wall clock of this machine at the middle of the request, in ms. */
 	int64_t queried_ms;
 	int64_t half_trip_ms; /* The master read its clock at most this long before or after. */
