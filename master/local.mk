@@ -224,6 +224,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/encryption_plan.c \
 	tests/unit/master/fair_requests.c \
 	tests/unit/master/health.c \
+	tests/unit/master/health_readers.c \
 	tests/unit/master/kubernetes_service.c \
 	tests/unit/master/list_pages.c \
 	tests/unit/master/liveness.c \

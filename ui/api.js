@@ -192,8 +192,8 @@ export async function readLines(path, options, onLine) {
 export const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json";
 
 // Lists and then watches until the signal aborts: on_list(list), then on_event(type, object) for each change. It lists again
-// when the watch cannot continue. With `pollMs` it only lists, at that interval.
-export async function follow(path, { accept = "application/json", query = "", signal, limit = 500, pollMs }, onList, onEvent, onError) {
+// when the watch cannot continue.
+export async function follow(path, { accept = "application/json", query = "", signal, limit = 500 }, onList, onEvent, onError) {
 	const headers = { Accept: accept };
 
 	while (!signal.aborted) {
@@ -202,8 +202,7 @@ export async function follow(path, { accept = "application/json", query = "", si
 			let version = list.metadata.resourceVersion;
 
 			onList(list);
-			if (pollMs) await pause(pollMs);
-			while (!pollMs && version && !signal.aborted) {
+			while (version && !signal.aborted) {
 				await readLines(`${path}?watch=1&allowWatchBookmarks=true&timeoutSeconds=300&resourceVersion=${version}${query}`,
 					{ headers, signal }, (line) => {
 						const event = JSON.parse(line);
@@ -230,12 +229,10 @@ export const rowKey = ({ object }) => `${object.metadata.namespace || ""}/${obje
 
 // A row of a Table by the names of its columns. The columns of a pod show what its node reported last, even if the node is
 // dead. So rows of pods are requested with their objects, and `unready` says whether the condition Ready is false.
-// Likewise, a Deployment whose new pods never start has perfect columns while its old pods run; `stalled` tells it.
 export function cellsOf(columns, row) {
-	const fails = (kind, type, statuses) => row.object?.kind === kind && row.object.status?.conditions?.some((c) => c.type === type && statuses.includes(c.status));
-	const unready = fails("Pod", "Ready", ["False", "Unknown"]), stalled = fails("Deployment", "Progressing", ["False"]);
+	const unready = row.object?.kind === "Pod" && row.object.status?.conditions?.some((c) => c.type === "Ready" && ["False", "Unknown"].includes(c.status));
 
-	return { ...Object.fromEntries(columns.map((c, i) => [c.name, row.cells[i]])), unready, stalled };
+	return { ...Object.fromEntries(columns.map((c, i) => [c.name, row.cells[i]])), unready };
 }
 
 // Follows the first 5,000 objects as a Table: on_change({ columns, rows, more }), where rows is a Map and each has its cells also as `named`.

@@ -22,9 +22,12 @@ const menu = [
 	["workload", "Workloads", null, [["Deployments", "apps/v1/deployments"], ["StatefulSets", "apps/v1/statefulsets"], ["DaemonSets", "apps/v1/daemonsets"],
 		["Jobs", "batch/v1/jobs"], ["CronJobs", "batch/v1/cronjobs"]]],
 	["pod", "Pods", "#/list//v1/pods"],
-	["network", "Network", null, [["Services", "/v1/services"], ["Ingresses", "networking.k8s.io/v1/ingresses"], ["NetworkPolicies", "networking.k8s.io/v1/networkpolicies"]]],
+	["network", "Network", null, [["Services", "/v1/services"], ["Ingresses", "networking.k8s.io/v1/ingresses"],
+		["Gateways", "gateway.networking.k8s.io/v1/gateways"], ["HTTPRoutes", "gateway.networking.k8s.io/v1/httproutes"], ["GRPCRoutes", "gateway.networking.k8s.io/v1/grpcroutes"],
+		["NetworkPolicies", "networking.k8s.io/v1/networkpolicies"]]],
 	["storage", "Storage", null, [["Claims", "/v1/persistentvolumeclaims"], ["Volumes", "/v1/persistentvolumes"], ["Classes", "storage.k8s.io/v1/storageclasses"]]],
-	["config", "Configuration", null, [["ConfigMaps", "/v1/configmaps"], ["Secrets", "/v1/secrets"], ["Namespaces", "/v1/namespaces"]]],
+	["config", "Configuration", null, [["ConfigMaps", "/v1/configmaps"], ["Secrets", "/v1/secrets"], ["Namespaces", "/v1/namespaces"],
+		...["Roles", "RoleBindings", "ClusterRoles", "ClusterRoleBindings"].map((title) => [title, `rbac.authorization.k8s.io/v1/${title.toLowerCase()}`])]],
 	["timeline", "History", "#/timeline"],
 	["more", "More", "#/all"],
 ];
@@ -77,7 +80,7 @@ function navigation() {
 			hasToken() && h("button", { title: "Log out", onclick: logOut }, icon("leave"))));
 }
 
-// Leaves out the lists that the user may not read.
+// Leaves out the lists that the user may not read, or that the cluster lacks.
 async function trimMenu(namespace) {
 	if (menuNamespace === namespace) return;
 	menuNamespace = namespace;
@@ -85,8 +88,8 @@ async function trimMenu(namespace) {
 
 	await Promise.all([...document.querySelectorAll('.menu a[href^="#/list/"]')].map(async (a) => {
 		const [group, , resource] = a.getAttribute("href").split("/").slice(2);
-		const { namespaced } = all.find((r) => r.group === group && r.resource === resource) || {};
-		const allowed = await can("list", { group, resource, namespace: namespaced ? namespace : "" });
+		const kind = all.find((r) => r.group === group && r.resource === resource);
+		const allowed = kind && await can("list", { group, resource, namespace: kind.namespaced ? namespace : "" });
 
 		if (menuNamespace === namespace) a.hidden = !allowed;
 	}));

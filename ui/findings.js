@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// The overview's first card: the master's findings, which are those of `tripod doctor`, causes first.
+// The first card of the overview and of a summary: the master's findings, which are those of `tripod doctor`, causes first.
 import { optional, pause } from "./api.js";
 import { card, chip, h } from "./dom.js";
+import { objectAddress, objectLink } from "./links.js";
 
-const SHOWN = 8, NAMED = 4;
+const SHOWN = 20, NAMED = 4;
 const FRESH_MS = 15000, AGAIN_MS = 300;
 // The result of probes is shown for so long; then the master's own report returns.
 const PROBED_MS = 60000;
@@ -13,18 +14,30 @@ const TONES = { error: "bad", warning: "warn" };
 const probes = { state: "none", report: null, endedAt: 0 };
 
 // A master answers with its last report, and only then judges again. Null: the user may not read it.
-export async function loadFindings(signal) {
+async function loadReport(path, signal) {
+	const last = await optional(path, signal);
+
+	if (last === null || Date.now() - last.judgedMs < FRESH_MS) return last;
+	await pause(AGAIN_MS);
+	return optional(path, signal);
+}
+
+const loadPermitted = (query, signal) => loadReport(`/ui/object-findings?${new URLSearchParams(query)}`, signal);
+
+async function loadAll(signal) {
 	if (probes.state === "running") {
 		const report = await optional("/ui/examination", signal);
 
 		if (report?.findings) Object.assign(probes, { state: "none", report, endedAt: Date.now() });
 	}
 	if (Date.now() < probes.endedAt + PROBED_MS) return probes.report;
-	const last = await optional("/ui/findings", signal);
+	return loadReport("/ui/findings", signal);
+}
 
-	if (last === null || Date.now() - last.judgedMs < FRESH_MS) return last;
-	await pause(AGAIN_MS);
-	return optional("/ui/findings", signal);
+export async function loadFindings(namespace, signal) {
+	const report = await loadAll(signal);
+
+	return report ? { ...report, isOfCluster: true } : loadPermitted({ namespace }, signal);
 }
 
 function startProbes(event) {
@@ -38,29 +51,57 @@ function concerns(finding, namespace) {
 		finding.where.some((name) => !name.includes("/") || name.startsWith(`${namespace}/`));
 }
 
-function describePlaces({ where, places }) {
-	if (places === 0) return "";
-	const more = places > NAMED ? ` and ${places - NAMED} more` : "";
+const qualify = ({ group, resource }) => (group ? `${resource}.${group}` : resource);
+const note = (...text) => h("p", { className: "dim" }, ...text);
 
-	return `${where.slice(0, NAMED).join(", ")}${more}: `;
+// `all`: the result of resources().
+function drawPlace(place, resource, all) {
+	const kind = all.find((r) => qualify(r) === resource), [name, namespace] = place.split("/").reverse();
+
+	if (!kind) return place;
+	return [objectLink(kind, namespace, name, place),
+		resource === "pods" && [" (", h("a", { href: `${objectAddress(kind, namespace, name)}/logs` }, "logs"), ")"]];
 }
 
-function drawFinding(finding) {
+// Masters of earlier releases send no `resources`.
+function drawPlaces({ where, places, resources = [] }, all) {
+	return places > 0 && [where.slice(0, NAMED).map((place, i) => [i > 0 && ", ", drawPlace(place, resources[i], all)]),
+		places > NAMED && ` and ${places - NAMED} more`, ": "];
+}
+
+function drawFinding(finding, all) {
 	return h("div", { className: "finding" },
-		h("p", {}, chip(TONES[finding.level], finding.subject), describePlaces(finding), finding.text),
-		finding.detail !== "" && h("p", { className: "dim" }, finding.detail),
-		h("p", { className: "dim" }, `→ ${finding.advice}`));
+		h("p", {}, chip(TONES[finding.level] || "dim", finding.subject), drawPlaces(finding, all), finding.text),
+		finding.detail !== "" && note(finding.detail), note(`→ ${finding.advice}`));
 }
 
-export function findingsCard(report, namespace) {
-	if (!report?.findings) return null;
-	const causes = report.findings.filter((finding) => concerns(finding, namespace));
-	const effects = report.effects.filter((finding) => concerns(finding, namespace));
-	const rest = Math.max(causes.length - SHOWN, 0) + effects.length;
-	const button = h("button", { onclick: startProbes, disabled: probes.state === "running" }, "Examine now");
+// For an administrator, what was skipped is mostly about machines, and left to the command.
+function listFindings({ findings, effects, skipped, isOfCluster }) {
+	return [...findings, ...effects.map((effect) => ({ ...effect, level: "effect", advice: "this follows from another fault" })), ...(isOfCluster ? [] : skipped)];
+}
 
-	return card(["Findings", button],
-		causes.length === 0 && h("p", { className: "dim" }, "No problem found."),
-		causes.slice(0, SHOWN).map(drawFinding),
-		rest > 0 && h("p", { className: "dim" }, h("code", {}, "tripod doctor"), ` shows ${rest} more.`));
+function drawList(list, all) {
+	return [list.slice(0, SHOWN).map((finding) => drawFinding(finding, all)),
+		list.length > SHOWN && note(h("code", {}, "tripod doctor"), ` shows ${list.length - SHOWN} more.`)];
+}
+
+export function findingsCard(report, namespace, all) {
+	if (report === null) return card("Findings", note(`You may not list the objects of ${namespace || "all namespaces"}. Enter a namespace of yours above.`));
+	if (!report.findings) return card("Findings", note("The master is examining the cluster."));
+	const list = listFindings(report).filter((finding) => concerns(finding, namespace));
+	const button = report.isOfCluster && h("button", { onclick: startProbes, disabled: probes.state === "running" }, "Examine now");
+
+	return card(["Findings", button], list.length === 0 && note("No problem found."), drawList(list, all));
+}
+
+// Resolves with a function that draws the findings of an object and of its pods. A failure leaves the rest of the page usable.
+export async function loadObjectFindings(where, signal) {
+	try {
+		const report = await loadPermitted({ namespace: where.namespace, resource: qualify(where), name: where.name }, signal);
+		const list = report?.findings ? listFindings(report) : [];
+
+		return (all) => list.length > 0 && card("Findings", drawList(list, all));
+	} catch (e) {
+		return () => card("Findings", note(`Not known: ${e.message}`));
+	}
 }

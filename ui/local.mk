@@ -2,7 +2,7 @@
 ui_files = ui/index.html ui/access.js ui/app.css ui/app.js ui/api.js ui/chart.js ui/details.js ui/dom.js ui/editor.js ui/events.js ui/icon.svg \
 	ui/difference.js ui/drafts.js ui/edit.js ui/focus.js ui/patch.js ui/yaml.js \
 	ui/links.js ui/list.js ui/logs.js ui/object.js ui/overview.js ui/provider.js ui/screen.js ui/status.js ui/summary.js ui/terminal.js ui/timeline.js \
-	ui/capacity.js ui/containers.js ui/create.js ui/documents.js ui/drain.js ui/findings.js ui/health.js ui/search.js ui/traffic.js ui/volumes.js
+	ui/capacity.js ui/containers.js ui/create.js ui/documents.js ui/drain.js ui/findings.js ui/upgrade.js ui/search.js ui/traffic.js ui/volumes.js
 EXTRA_DIST += $(ui_files)
 CLEANFILES += ui/files.c
 

@@ -5,7 +5,7 @@ import { chart, meter } from "./chart.js";
 import { age, bytes, card, cores, h, quantity, replace, update } from "./dom.js";
 import { eventCount, eventLines, loadEvents } from "./events.js";
 import { findingsCard, loadFindings } from "./findings.js";
-import { followHealth, healthCards, isUnfinished, upgradeCard } from "./health.js";
+import { isUnfinished, upgradeCard } from "./upgrade.js";
 import { loadVolumeCards } from "./volumes.js";
 
 async function loadStatus(signal) {
@@ -107,22 +107,21 @@ function warningsSection(events, all) {
 const row = (...cards) => cards.some(Boolean) && h("div", { className: "cards" }, cards);
 
 // Resolves with a function that draws all that is read from the store, around the section of the masters.
-async function loadObjects({ namespace, signal }, tables) {
+async function loadObjects({ namespace, signal }) {
 	const [findings, all, volumes, upgrade, nodes, usage, warnings, changes] = await Promise.all([
-		loadFindings(signal), resources(), loadVolumeCards(signal), optional("/ui/upgrade", signal),
+		loadFindings(namespace, signal), resources(), loadVolumeCards(signal), optional("/ui/upgrade", signal),
 		optional("/api/v1/nodes?resourceVersion=0", signal), optional("/ui/usage", signal), loadEvents(namespace, { type: "Warning" }, signal),
 		loadEvents("kube-system", { reason: "LeaderElection", "involvedObject.name": "kube-controller-manager" }, signal)]);
 	const hasLostNode = nodes?.items.some((n) => !isReady(n));
 
-	return (masters) => [isUnfinished(upgrade) && upgradeCard(upgrade), findingsCard(findings, namespace),
-		row(hasLostNode && nodesSection(nodes), ...healthCards(tables, namespace)), volumes,
+	return (masters) => [isUnfinished(upgrade) && upgradeCard(upgrade), findingsCard(findings, namespace, all),
+		row(hasLostNode && nodesSection(nodes)), volumes,
 		row(!hasLostNode && nodesSection(nodes), !isUnfinished(upgrade) && upgradeCard(upgrade), changes && changesSection(changes)),
 		masters, usage && nodes && usageCharts(usage, nodes.items), warnings && warningsSection(warnings, all)];
 }
 
 export async function showOverview(page, { signal, space, namespace }) {
-	const title = h("h1", {}, "Overview"), body = h("section", { className: "tab" }), tables = new Map();
-	const listed = followHealth(tables, namespace, signal);
+	const title = h("h1", {}, "Overview"), body = h("section", { className: "tab" });
 
 	replace(page, h("header", { className: "bar" }, title, space), body);
 	for (; !signal.aborted; await pause(5000)) {
@@ -132,7 +131,7 @@ export async function showOverview(page, { signal, space, namespace }) {
 			status = await loadStatus(signal);
 			if (status) title.textContent = status.cluster;
 			if (status && !status.ready) throw new Error("Without a leader, the state of pods and nodes is not known.");
-			const [draw] = await Promise.all([loadObjects({ namespace, signal }, tables), listed]);
+			const draw = await loadObjects({ namespace, signal });
 			const masters = mastersSection(status), urgent = status && (status.alarms.length > 0 || status.members.some((m) => m.role === "down" || isSuspect(m)));
 
 			update(body, urgent && masters, ...draw(!urgent && masters));

@@ -6,7 +6,7 @@ const TONES = { Running: "good", Ready: "good", Bound: "good", Active: "good", T
 	Pending: "warn", Terminating: "warn", ContainerCreating: "warn", PodInitializing: "warn", SchedulingGated: "warn", Warning: "warn",
 	NotReady: "bad", Failed: "bad", False: "bad", Lost: "bad", Unknown: "bad", Healthy: "good", Degraded: "warn", Unavailable: "bad" };
 
-export function isIncomplete(ready) {
+function isIncomplete(ready) {
 	const found = /^(\d+)\/(\d+)$/.exec(ready);
 
 	return !!found && Number(found[1]) < Number(found[2]);
@@ -20,7 +20,7 @@ export function onlySeemsReady({ Status, Ready, unready }) {
 export const podStatus = (cells) => (onlySeemsReady(cells) ? "NotReady" : cells.Status);
 
 // The status of a pod is any reason that a node gives, so what is not known as harmless is a failure.
-export function podTone(cells) {
+function podTone(cells) {
 	const status = podStatus(cells);
 
 	if (status === "Running" && isIncomplete(cells.Ready)) return "warn";

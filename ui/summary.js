@@ -6,6 +6,7 @@ import { containerCards } from "./containers.js";
 import { details } from "./details.js";
 import { age, bytes, card, cores, h, quantity, table, update } from "./dom.js";
 import { eventLines, loadEvents } from "./events.js";
+import { loadObjectFindings } from "./findings.js";
 import { NODES, objectLink, referenceLink } from "./links.js";
 import { usageCharts } from "./overview.js";
 import { statusCell } from "./status.js";
@@ -68,14 +69,14 @@ export async function showSummary(body, context) {
 	let redraw;
 
 	while (!signal.aborted) {
-		const [answer, warnings, usage] = await Promise.all([get(`${path}?includeObject=Object`, { signal, headers: { Accept: TABLE } }),
-			eventsOf(context, { type: "Warning" }), usagePath ? get(usagePath, { signal, once: true }).catch(() => null) : null]);
+		const [answer, warnings, usage, drawFindings] = await Promise.all([get(`${path}?includeObject=Object`, { signal, headers: { Accept: TABLE } }),
+			eventsOf(context, { type: "Warning" }), usagePath ? get(usagePath, { signal, once: true }).catch(() => null) : null, loadObjectFindings(where, signal)]);
 		// An aggregated API may have no tables.
 		const isTable = answer.kind === "Table", o = isTable ? answer.rows[0].object : answer;
 		// An earlier object of this name may have left events. Those of nodes have the name as their UID.
 		const own = (warnings || []).filter((e) => isNode || !e.involvedObject.uid || e.involvedObject.uid === o.metadata.uid);
 
-		redraw = async () => update(body, facts(o, isTable ? columnFacts(answer, isPod) : [], all), await trafficCard(where, signal),
+		redraw = async () => update(body, drawFindings(all), facts(o, isTable ? columnFacts(answer, isPod) : [], all), await trafficCard(where, signal),
 			await details(kind, o, { signal, usage, revealed, redraw: () => redraw() }), own.length > 0 && card("Warnings", eventLines(own.slice(0, 5))),
 			containerCards(kind, o), isPod && usage && history(usage), isNode && usage && usageCharts(usage, [o]), conditions(o));
 		await redraw();

@@ -11,7 +11,6 @@ import os
 import pathlib
 import subprocess
 import sys
-import time
 
 from selenium import webdriver
 from selenium.webdriver.common.keys import Keys
@@ -39,11 +38,10 @@ def overview():
     log_in(kubectl("create", "token", "default"))
     check_soon("overview.shows_three_masters", lambda: len(texts(".master")) == 3)
     check_soon("overview.shows_usage", lambda: find(".chart svg path.line"), 90)
-    check_soon("overview.shows_the_findings", lambda: find(".finding", "shop/lacks-a-secret: a container cannot be started because its Secret"))
+    check_soon("overview.shows_the_findings", lambda: find(".finding", "shop/lacks-a-secret (logs): a container cannot be started"))
     check_soon("overview.probes_on_request", lambda: click("button", "Examine now"))
     check_soon("overview.probes_end", lambda: find("button:enabled", "Examine now"))
-    check_soon("overview.counts_pods_that_need_attention", lambda: find(".figure", "4 of 5 need attention"))
-    check_soon("overview.gives_their_reasons", lambda: find("p", "shop/lacks-a-secret CreateContainerConfigError") and find("p", "shop/unready 0/1 ready"))
+    check_soon("overview.findings_lead_to_logs", lambda: find(".finding a[href$='/pods/shop/lacks-a-secret/logs']"))
     check_soon("overview.warnings_lead_to_their_objects", lambda: find(".lines a[href$='/pods/shop/lacks-a-secret']") and find(".lines li", " in shop: "))
     check_soon("overview.explains_volumes", lambda: find(".figure", "0 of 1 healthy") and find("p", "has a current copy"))
     check_soon("overview.shows_backups_of_volumes", lambda: find("p", "default/orders Failing no backup yet") and find(".card", "Backups of volumes\n0 of 1"))
@@ -52,6 +50,7 @@ def overview():
 
 
 def lists():
+    check_soon("menu.has_roles", lambda: "RoleBindings" in texts(".menu a"))
     show("#/all")
     check_soon("all.lists_resources_by_group", lambda: find(".columns article", "apps\nControllerRevision"))
     show("#/list//v1/pods")
@@ -215,31 +214,16 @@ def run_now():
 
 def health():
     show("#/")
-    check_soon("health.shows_workloads_without_pods", lambda: find("p", "Deployment port/crane 0/3 ready"))
-    check_soon("health.shows_failed_jobs", lambda: any(t.startswith("Job port/report") and t.endswith("Failed") for t in texts(".card p")))
-    kubectl("set", "env", "-n", "port", "cronjob/report", "CODE=0")
-    time.sleep(1)  # The unit of creationTimestamp.
-    kubectl("create", "job", "-n", "port", "again", "--from=cronjob/report")
-    check_soon("health.counts_only_the_newest_job", lambda: "Job port/" not in find(".card", "Workloads").text)
-    check_soon("health.forgets_the_pods_of_older_jobs", lambda: "port/report" not in find(".card", "Pods\nall").text)
-    kubectl("create", "-n", "port", "-f", "-", text="""---
-        {apiVersion: apps/v1, kind: Deployment, metadata: {name: tug}, spec: {progressDeadlineSeconds: 2, selector: {matchLabels: {app: tug}}, template: {metadata: {labels: {app: tug}},
-        spec: {terminationGracePeriodSeconds: 0, containers: [{name: c, image: busybox, imagePullPolicy: Never, command: [sleep, 1d]}]}}}}""")
-    kubectl("wait", "-n", "port", "--for=jsonpath={.status.availableReplicas}=1", "deployment/tug", "--timeout=120s")
-    kubectl("set", "image", "-n", "port", "deployment/tug", "c=missing")
-    check_soon("health.shows_a_failed_rollout_with_ready_pods", lambda: find("p", "Deployment port/tug rollout failed"))
-    kubectl("delete", "-n", "port", "deployment/tug")
-    check_soon("health.shows_claims", lambda: "shop/uploads Pending" in find(".card", "Volume claims").text)
+    check_soon("health.shows_claims", lambda: find(".finding a[href$='/persistentvolumeclaims/shop/uploads']"), 120)
     check_soon("health.begins_with_a_stopped_upgrade", lambda: all(t in find("main .card").text for t in ("Upgrade to 99.0.0", "stopped", "0 of 4", "more than one release away")))
     machines = [{"name": f"n{i}", "stage": "UPGRADED" if i < 900 else "PREPARED", "action": "INSTALL" if i == 999 else "NONE", "down": i > 979, "message": "<b>"} for i in range(1000)]
-    text = call("health", "m.upgradeCard(x).textContent", {"state": "RUNNING", "version": "1", "message": "", "user": "u", "started": 1, "machines": machines})
+    text = call("upgrade", "m.upgradeCard(x).textContent", {"state": "RUNNING", "version": "1", "message": "", "user": "u", "started": 1, "machines": machines})
     check_soon("health.large_upgrade_is_short", lambda: "900 of 1000 machines upgradedn999 installing <b>n980 down" in text and "and 12 more" in text, 1)
 
 
 def busy_master():
     for name, address, error, wanted in (("summary", "#/object/apps/v1/deployments/port/crane", "<b>busy", "Container c"),
-                                         ("list", "#/list/apps/v1/deployments", "<b>busy", "crane"),
-                                         ("overview", "#/", "Not known: <b>busy", "Deployment port/crane")):
+                                         ("list", "#/list/apps/v1/deployments", "<b>busy", "crane")):
         browser.execute_script("""window.realFetch = fetch;
             window.fetch = async (url, options) => url.includes("/deployments") ? Response.json({ message: "<b>busy" }, { status: 429 }) : realFetch(url, options)""")
         show(address)
@@ -263,7 +247,10 @@ def keyboard():
 
 def few_rights():
     change_user("editor", "shop", "default")
-    check_soon("editor.begins_in_the_own_namespace", lambda: find(".figure", "4 of 4 need attention"))
+    check_soon("editor.begins_in_the_own_namespace", lambda: find(".finding", "shop/lacks-a-secret (logs): a container cannot be started"))
+    check_soon("editor.gets_no_other_findings", lambda: all("shop/" in t for t in texts(".finding")) and not find("button", "Examine now"))
+    click(".finding a", "shop/lacks-a-secret")
+    check_soon("editor.object_has_its_findings", lambda: find("h1", "lacks-a-secret") and len(texts(".finding")) == 1)
     check_soon("editor.menu_has_no_nodes", lambda: "Nodes" not in texts(".menu a") and "Secrets" in texts(".menu a"))
     show("#/object//v1/configmaps/shop/settings/history")
     check_soon("editor.has_the_history", lambda: click(".timeline summary"))
@@ -273,7 +260,7 @@ def few_rights():
     kubectl("create", "clusterrole", "nodes", "--verb=get,patch", "--resource=nodes")
     kubectl("create", "clusterrolebinding", "nodes", "--clusterrole=nodes", "--serviceaccount=port:default")
     change_user("stranger", "port", "default")
-    check_soon("stranger.has_an_overview", lambda: texts(".card strong") == ["Pods"] and not texts(".bad-text"))
+    check_soon("stranger.has_an_overview", lambda: texts(".card strong") == ["Findings"] and not texts(".bad-text"))
     show("#/object//v1/nodes/-/agent-1")
     check_soon("stranger.sees_capacity_but_cannot_drain", lambda: find("p", "Requests need the right") and texts("main button") == ["Cordon"])
     change_user("reader", "shop", "reader")
