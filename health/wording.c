@@ -7,6 +7,8 @@
  */
 #include "health/attribution.h"
 
+#include "daemon/client/terminal.h"
+
 #define NAMESPACES_MAX 256 /* Further ones get no wordings. */
 #define ALIKE_MAX      32  /* The same for findings of one check and object. */
 

@@ -4,6 +4,7 @@
 #include "cli/access/account.h"
 #include "cli/client/find.h"
 #include "cli/output/listing.h"
+#include "daemon/client/terminal.h"
 
 struct err *run_user_list(struct call *call)
 {

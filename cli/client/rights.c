@@ -5,6 +5,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/schema.h"
 #include "cli/client/find.h"
+#include "daemon/client/terminal.h"
 
 #define RULES_REVIEWS "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews"
 #define DISCOVERY     "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
