@@ -19,13 +19,13 @@
 #define ANSWER_MS        5000
 #define KUBECONFIG_BYTES ((size_t)16 << 20)
 
-static void note_dead_server(struct collection *c, const struct master_status *s)
+static void note_dead_server(struct collection *c, const char *why, const struct cause *cause)
 {
 	value_set(c->a, &c->facts, "deadServer",
 		  OBJECT_OF(c->a,
 			    { "name", value_str(arena_strdup(c->a, c->masters.server.host ?: "")) },
-			    { "why", value_str(arena_strdup(c->a, s->why ?: "")) },
-			    { "cause", value_str(cause_name(s->cause)) }));
+			    { "why", value_str(arena_strdup(c->a, why ?: "")) },
+			    { "cause", value_str(cause_name(cause)) }));
 }
 
 /* The contexts with the CA and the client certificate of the chosen one, but another server. */
@@ -65,7 +65,7 @@ static struct err *reach_masters(struct collection *c, struct query *q)
 	}
 	if (c->masters.pki != NULL || query_newest(q) != NULL)
 		return NULL;
-	note_dead_server(c, &q->masters[0]);
+	note_dead_server(c, q->masters[0].why, q->masters[0].cause);
 	path = path ?: masters_default(c->a);
 	others = list_other_contexts(c->a, path ?: "", context);
 	for (size_t i = 0; i < value_item_count(&others) && query_newest(q) == NULL; i++) {
@@ -93,7 +93,7 @@ static struct err *try_virtual_ip(struct collection *c)
 	to.timeout_ms = ANSWER_MS;
 	e = request_api(&to, "GET", "/version", NULL, c->a, &version);
 	if (e != NULL)
-		note_dead_server(c, e->message);
+		note_dead_server(c, e->message, e->cause);
 	return NULL;
 }
 

@@ -240,7 +240,7 @@ static struct err *end_reading(struct config_reader *r)
 		arena_deinit(r->a);
 		*r->a = (struct arena){ 0 };
 	}
-	return r->path != NULL ? err_because(CAUSE(ConfigurationInvalid), r->errors) : r->errors;
+	return r->file != NULL ? err_because(CAUSE(ConfigurationInvalid), r->errors) : r->errors;
 }
 
 struct err *config_parse(const char *path, const struct value *tree, struct config *ret)

@@ -13,6 +13,7 @@
 
 #include <openssl/ssl.h>
 
+#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/rand.h"
 #include "tests/unit/net/fixture.h"
@@ -61,6 +62,7 @@ struct pairing {
 	const char *server_name;
 	bool server_opens, client_succeeds;
 	enum err_code server_code, client_code; /* When they fail; ERR_OK: does not matter. */
+	const struct cause *cause;              /* Of the client's error; NULL: does not matter. */
 };
 
 static void echo_and_leave(struct end *end, enum event event, struct bytes data)
@@ -94,6 +96,8 @@ static void check_pairing(const struct pairing *p)
 	CHECK_INT(client->got.len, p->client_succeeds ? 5 : 0);
 	if (!p->client_succeeds && p->client_code != ERR_OK)
 		CHECK_INT(client->code, p->client_code);
+	if (p->cause != NULL)
+		CHECK_STR(cause_name(client->cause), p->cause->name);
 	if (!p->server_opens && p->server_code != ERR_OK)
 		CHECK_INT(f.server[0].code, p->server_code);
 	fixture_close(&f);
@@ -110,28 +114,28 @@ TEST(conn_tls, client_certificates_are_verified)
 		{ NULL, "server", false, "ca", NULL, "::1", true, true },
 		{ NULL, "server", false, "ca", NULL, NULL, true, true },
 		{ NULL, "server", false, "ca", NULL, "other.test", false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED },
+		  ERR_UNAUTHORIZED, CAUSE(TLSNameMismatch) },
 		{ NULL, "server", false, "ca", NULL, "server", false, false, ERR_UNAUTHORIZED,
 		  ERR_UNAUTHORIZED }, /* The CN is no host name. */
 		{ NULL, "server", false, "ca", NULL, "10.0.0.1", false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED },
+		  ERR_UNAUTHORIZED, CAUSE(TLSNameMismatch) },
 		{ NULL, "server", false, "foreign", NULL, NULL, false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED },
+		  ERR_UNAUTHORIZED, CAUSE(TLSUnknownCA) },
 		{ NULL, "server", false, NULL, NULL, NULL, false, false, ERR_UNAUTHORIZED,
 		  ERR_UNAUTHORIZED }, /* No CA: no client is trusted. */
 		{ NULL, "expired", false, "ca", NULL, NULL, false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED },
+		  ERR_UNAUTHORIZED, CAUSE(TLSExpired) },
 		{ NULL, "client", false, "ca", NULL, NULL, false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED }, /* Made for clients. */
+		  ERR_UNAUTHORIZED, CAUSE(TLSCertificateInvalid) }, /* Made for clients. */
 		/* Client certificates. The client learns of the refusal after it was open
 		   (TLS 1.3). */
 		{ "ca", "server", false, "ca", "client", "server.test", true, true },
 		{ "ca", "server", false, "ca", "foreign-cert", NULL, false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED },
+		  ERR_UNAUTHORIZED, CAUSE(TLSAlertUnknownCA) },
 		{ "ca", "server", false, "ca", "expired", NULL, false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED },
+		  ERR_UNAUTHORIZED, CAUSE(TLSAlertExpired) },
 		{ "ca", "server", false, "ca", "server", NULL, false, false, ERR_UNAUTHORIZED,
-		  ERR_UNAUTHORIZED }, /* Made for servers. */
+		  ERR_UNAUTHORIZED, CAUSE(TLSAlertBadCertificate) }, /* Made for servers. */
 		{ "ca", "server", false, "ca", NULL, NULL, false, false, ERR_UNAUTHORIZED,
 		  ERR_UNAUTHORIZED },
 		/* Optional ones: none is fine, a bad one is not. */

@@ -71,6 +71,7 @@ static void on_close(struct conn *conn, const struct err *e)
 	if (e != NULL) {
 		end->failed = true;
 		end->code = e->code;
+		end->cause = e->cause;
 		snprintf(end->message, sizeof(end->message), "%s", e->message);
 	}
 	happened(end, ON_CLOSE, BYTES(NULL, 0));

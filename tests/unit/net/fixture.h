@@ -25,6 +25,7 @@ struct end {
 	int seen[EVENT_COUNT];
 	bool failed; /* on_close came with an error: */
 	enum err_code code;
+	const struct cause *cause;
 	char message[256];
 	struct loop_timer timer; /* The script's. */
 	size_t position;         /* The script's. */
