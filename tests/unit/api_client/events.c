@@ -213,7 +213,7 @@ static void check_cause(void *data, const char *ns, const char *name)
 	CHECK_STR(cause_name(cause_of_event(e)), is_last ? "" : "QuotaExceeded");
 }
 
-TEST(events, a_combined_event_has_the_cause_of_its_last_message)
+TEST(events, of_different_causes_are_not_combined)
 {
 	scoped_arena a = { 0 };
 	struct world w;
@@ -224,7 +224,7 @@ TEST(events, a_combined_event_has_the_cause_of_its_last_message)
 				    CAUSE(QuotaExceeded));
 	events_emit(w.events, &pod, EVENT_WARNING, "R", "last");
 	fake_client_run(&w.client, 60000);
-	CHECK_INT(fake_client_count(&w.client, "events"), 10);
+	CHECK_INT(fake_client_count(&w.client, "events"), 11);
 	fake_client_each(&w.client, "events", check_cause, &w);
 	deinit_bench(&w);
 }
