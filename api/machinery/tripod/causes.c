@@ -2,6 +2,7 @@
 /* step: causes in objects of the API. */
 #include "api/machinery/tripod/causes.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/status.h"
 #include "api/machinery/tripod/refusal_adapter.h"
 #include "base/cause/cause.h"
@@ -65,6 +66,5 @@ const struct cause *cause_of_webhook(const struct value *status)
 
 const struct cause *cause_of_event(const struct value *event)
 {
-	return cause_find(value_bytes(
-		value_get(value_path(event, "metadata.annotations"), CAUSE_ANNOTATION)));
+	return cause_find(value_bytes(metadata_annotation(event, CAUSE_ANNOTATION)));
 }

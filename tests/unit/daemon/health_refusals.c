@@ -12,7 +12,7 @@
 		"warning workload @/@"
 #define UNSCHEDULED(why)                                                                           \
 	OBJECTS("pods: [{" NAMED "status: {conditions: [{type: PodScheduled, message: '0/1 nodes " \
-				 "are available: " why ".'}]}}]"),                                 \
+		"are available: " why ".'}]}}]"),                                                  \
 		"warning pod @/@"
 
 static const struct health_case cases[] = {
