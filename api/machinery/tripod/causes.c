@@ -22,7 +22,8 @@ void cause_add_to_status(struct arena *a, struct value *status, const struct cau
 {
 	struct value entry = value_object();
 
-	if (cause == NULL || is_invalid(status))
+	/* A refusal in Kubernetes' own words stays exactly as Kubernetes sends it. */
+	if (cause == NULL || is_invalid(status) || cause_of_status(status) == cause)
 		return;
 	value_set_str(a, &entry, "reason", CAUSE_TYPE);
 	value_set_str(a, &entry, "message", cause->name);

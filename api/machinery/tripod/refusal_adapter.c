@@ -11,6 +11,7 @@ const struct cause *refusal_find_cause(const char *message)
 {
 	static const struct cause_pattern rows[] = {
 		/* These come first, because they quote what users have written. */
+		{ "failed to create typed patch object (*", CAUSE(SchemaMismatch) },
 		{ "*admission webhook \"*\" denied the request*", CAUSE(PolicyDenied) },
 		{ "*policy '*' denied request: *", CAUSE(PolicyDenied) },
 		{ "*\" is invalid: *", NULL },
