@@ -226,14 +226,13 @@ static struct err *add_env_from(struct arena *a, const struct env_input *in,
 		ref = value_get(from, "secretRef");
 	name = value_get_cstr(a, ref, "name");
 	object = in->object(in->data, resource, name);
+	if (object == NULL && value_true(value_get(ref, "optional")))
+		return NULL;
 	if (object == NULL)
-		return value_true(value_get(ref, "optional"))
-			       ? NULL
-			       : err_because(CAUSE(ConfigSourceMissing),
-					     err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
-						     strcmp(resource, "secrets") == 0 ? "secret"
-										      : "configmap",
-						     name));
+		return err_because(
+			CAUSE(ConfigSourceMissing),
+			err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
+				strcmp(resource, "secrets") == 0 ? "secret" : "configmap", name));
 	data = value_get(object, "data");
 	for (size_t i = 0; i < value_member_count(data); i++) {
 		struct bytes key = member_key(value_member_at(data, i));

@@ -55,7 +55,7 @@ static void take_trial(struct arena *a, const struct value *request, struct requ
 		return;
 	}
 	if (examination_take_error(a, job, &trial))
-		value_set_str(a, &trial, "callCause", cause_name(cause_of_call(&job->reply)));
+		value_set_str(a, &trial, "callCause", cause_name(cause_of_webhook(&job->reply)));
 	value_append(a, value_need_list(a, facts, "trials"), trial);
 }
 

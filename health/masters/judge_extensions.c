@@ -69,7 +69,7 @@ static struct failed_call find_failed_call(const struct judge *j, const char *na
 			if (value_is(value_get(call, "who"), name) &&
 			    (newest == NULL ||
 			     judge_number(call, "agoMs") < judge_number(newest, "agoMs")))
-				newest = call.error;
+				newest = call;
 	if (judge_number(newest, "count") == 0 || judge_number(newest, "agoMs") > FAILED_CALL_MS)
 		return (struct failed_call){ 0 };
 	return (struct failed_call){ judge_text(j, newest, "what"),
@@ -106,7 +106,7 @@ static void judge_webhook(struct judge *j, const struct value *hook)
 		return;
 	if (backend == NULL) {
 		f.text = "it cannot be called";
-		f.detail = call;
+		f.detail = call.error;
 		f.cause = name;
 		f = judge_because(j, f, explain_call(call.cause));
 	}

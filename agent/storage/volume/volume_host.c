@@ -181,12 +181,12 @@ struct err *host_path_check(const char *path, const char *type)
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
 		if (strcmp(types[i].type, type) != 0)
 			continue;
-		return there && (st.st_mode & S_IFMT) == types[i].format
-			       ? NULL
-			       : err_because(CAUSE(HostPathWrong),
-					     err_new(ERR_BAD_REQUEST,
-						     "hostPath type check failed: %s is not %s",
-						     path, types[i].is_not));
+		if (there && (st.st_mode & S_IFMT) == types[i].format)
+			return NULL;
+		return err_because(CAUSE(HostPathWrong),
+				   err_new(ERR_BAD_REQUEST,
+					   "hostPath type check failed: %s is not %s", path,
+					   types[i].is_not));
 	}
 	return err_new(ERR_BAD_REQUEST, "%s is an invalid volume type", type);
 }

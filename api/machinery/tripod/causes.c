@@ -29,7 +29,7 @@ void cause_add_to_status(struct arena *a, struct value *status, const struct cau
 		     entry);
 }
 
-struct err *cause_add_of_call(struct err *e, const struct cause *cause)
+struct err *cause_add_of_webhook(struct err *e, const struct cause *cause)
 {
 	return cause != NULL ? status_add_cause(e, CALL_CAUSE_TYPE, cause->name, "") : e;
 }
@@ -58,7 +58,7 @@ const struct cause *cause_of_status(const struct value *status)
 	return refusal_find_cause(value_get_cstr(&a, status, "message"));
 }
 
-const struct cause *cause_of_call(const struct value *status)
+const struct cause *cause_of_webhook(const struct value *status)
 {
 	return cause_find(value_get_bytes(find_entry(status, CALL_CAUSE_TYPE), "message"));
 }

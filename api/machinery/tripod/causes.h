@@ -12,11 +12,11 @@
 void cause_add_to_status(struct arena *a, struct value *status, const struct cause *cause);
 
 /* Takes the error for a failed webhook, and returns it with the cause of the failed call, if any. */
-struct err *cause_add_of_call(struct err *e, const struct cause *cause) MUST_CHECK;
+struct err *cause_add_of_webhook(struct err *e, const struct cause *cause) MUST_CHECK;
 
 /* These return NULL if there is no cause that this release knows. The argument may be NULL. */
 const struct cause *cause_of_status(const struct value *status);
-const struct cause *cause_of_call(const struct value *status);
+const struct cause *cause_of_webhook(const struct value *status);
 const struct cause *cause_of_event(const struct value *event);
 
 #endif

@@ -68,7 +68,7 @@ struct err *conversion_failed(struct arena *a, const struct conversion_review *q
 {
 	struct err *e = conversion_error(a, q, arena_printf(a, "failed: %s", why->message));
 
-	e = cause_add_of_call(e, why->cause);
+	e = cause_add_of_webhook(e, why->cause);
 	err_free(why);
 	return e;
 }

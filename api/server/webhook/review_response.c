@@ -334,7 +334,7 @@ struct err *webhook_failed(const struct webhook *w, struct err *why)
 	shown = status_new(ERR_INTERNAL, 500, "InternalError", 0, "Internal error occurred: %s",
 			   e->message);
 	shown = status_add_cause(shown, "", e->message, "");
-	shown = cause_add_of_call(shown, e->cause);
+	shown = cause_add_of_webhook(shown, e->cause);
 	err_free(e);
 	return err_because(CAUSE(WebhookFailed), shown);
 }

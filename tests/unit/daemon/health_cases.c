@@ -79,7 +79,7 @@ static void try_other_types(const struct value *facts, struct value *part)
 
 static bool is_in_word(char c)
 {
-	return isalnum((unsigned char)c) || (c != '\0' && strchr("-_.(\\", c) != NULL);
+	return isalnum((unsigned char)c) || (c != '\0' && strchr("-_.\\", c) != NULL);
 }
 
 /* The cases name namespaces, objects, containers and images by these letters. */
@@ -88,9 +88,11 @@ static const char *rename_objects(struct arena *a, const char *text, const char 
 	scoped_buf out = { 0 };
 
 	for (const char *at = text; *at != '\0'; at++) {
-		const bool is_possessive = at > text + 1 && at[-1] == '\'' && is_in_word(at[-2]);
+		/* As in "pod's" and "node(s)". */
+		const bool is_ending =
+			at > text + 1 && strchr("'(", at[-1]) != NULL && is_in_word(at[-2]);
 
-		if (strchr("cdikpsvwx", *at) == NULL || is_possessive || is_in_word(at[1]) ||
+		if (strchr("cdikpsvx", *at) == NULL || is_ending || is_in_word(at[1]) ||
 		    (at > text && is_in_word(at[-1])))
 			buf_add_byte(&out, (uint8_t)*at);
 		else if (strchr("isx", *at) != NULL)

@@ -80,7 +80,8 @@ TEST(pod_paths, a_node_is_cut_off_if_its_pods_answer_only_there)
 			&a, "machines: [{name: a, probes: [%s]}, {name: b, probes: [%s]}]",
 			cases[i].from_a, cases[i].from_b);
 		const struct value facts = parse_facts(&a, yaml);
-		struct judge j = { &a, &facts, .blamed = value_object() };
+		struct judge j = { &a, &facts, .blamed = value_object(),
+				   .effort = ARENA_NEW(&a, struct judge_effort) };
 
 		pod_paths_judge(&j);
 		CHECK_INT(j.found.count, cases[i].findings);

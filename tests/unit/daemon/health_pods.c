@@ -17,8 +17,8 @@
 #define FAILED(cause)                 EVENT("Failed", cause, "")
 #define POD(container, status, events, more)                                                       \
 	"objects: {pods: [{" X "spec: {nodeName: a, imagePullSecrets: [{name: k}], containers: "   \
-			       "[{name: c, image: r.test/i, " container "}]}, status: {" status    \
-	"}}], events: [" events "], " more "}"
+	"[{name: c, image: r.test/i, " container "}]}, status: {" status "}}], events: [" events   \
+	"], " more "}"
 #define STATUS(fields) "containerStatuses: [{name: c, image: r.test/i, " fields "}]"
 #define WAITS(reason)                                                                              \
 	"phase: Pending, " STATUS("state: {waiting: {reason: " reason ", message: '" WORDS "'}}")
@@ -27,7 +27,7 @@
 #define SECRET(fields) PULLS(FAILED("RegistryWantsLogin")) ", secrets: {s/k: {" fields "}}"
 #define HOLDER(name)                                                                               \
 	"nodes: [{metadata: {name: " name "}, status: {images: [{names: ['r.test/i:latest']}], "   \
-					  "conditions: [{type: Ready, status: 'True'}]}}]"
+	"conditions: [{type: Ready, status: 'True'}]}}]"
 #define HELD(node)                                                                                 \
 	POD("imagePullPolicy: Always", WAITS("ErrImagePull"), FAILED("RegistryUnreachable"),       \
 	    HOLDER(node))
