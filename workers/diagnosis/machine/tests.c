@@ -24,6 +24,7 @@ void check_add(struct check *c, enum finding_level level, const char *subject, c
 	err_free(text);
 }
 
+/* [fields: unchecked] */
 struct value check_describe(struct arena *a, const struct check *c)
 {
 	struct value list = value_list();
