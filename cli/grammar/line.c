@@ -7,9 +7,6 @@
 #include "cli/grammar/grammar.h"
 #include "daemon/config/config_reader.h"
 
-/* As in kubectl. It means --cluster, unless the command has an option of this name. */
-#define KUBECONFIG "--kubeconfig"
-
 /* By its name, or by its letter if that is not 0. */
 static const struct command_option *find_in_noun(const char *word, const char *name, char letter)
 {
@@ -38,14 +35,11 @@ static bool add_typed(struct line *l, const char *typed, const char *value)
 	bool is_letter = typed[1] != '-';
 	const struct command_option *o = find_in_noun(l->noun, name, is_letter ? typed[1] : 0);
 
+	if (o == NULL && strcmp(typed, "--kubeconfig") == 0)
+		o = find_in_noun(l->noun, "cluster", 0);
 	if (value == NULL && (strcmp(typed, "-h") == 0 || strcmp(name, "help") == 0)) {
 		l->wants_help = true;
 		return false;
-	}
-	if (strcmp(typed, KUBECONFIG) == 0 && find_in_noun(l->noun, "cluster", 0) != NULL) {
-		line_add_option(l, typed, "cluster", value);
-		l->options[l->option_count - 1].is_of_noun = true;
-		return true;
 	}
 	line_add_option(l, typed, is_letter && o != NULL ? o->name : typed + 2, value);
 	l->options[l->option_count - 1].is_of_noun =
@@ -117,8 +111,6 @@ const struct command_option *line_option_of(const struct command *c,
 		if (o->letter == given->typed[1])
 			return o;
 	}
-	if (strcmp(given->typed, KUBECONFIG) == 0 && command_option(c, "kubeconfig") != NULL)
-		return command_option(c, "kubeconfig");
 	return command_option(c, given->name ?: "");
 }
 
@@ -182,7 +174,7 @@ static struct err *refuse_word(const struct command *noun, const char *word)
 	return err_new(ERR_BAD_REQUEST, "%.*s", BYTES_ARGS(text));
 }
 
-struct err *line_command(struct line *l, const struct command **ret)
+static struct err *find_command(struct line *l, const struct command **ret)
 {
 	const struct command *verb;
 
@@ -201,6 +193,16 @@ struct err *line_command(struct line *l, const struct command **ret)
 	if (verb == NULL)
 		return l->wants_help ? NULL : refuse_word(*ret, l->verb);
 	*ret = verb;
+	return NULL;
+}
+
+struct err *line_command(struct line *l, const struct command **ret)
+{
+	TRY(find_command(l, ret));
+	/* kubectl's --kubeconfig means --cluster, unless the command has an option of that name. */
+	if (command_option(*ret, "cluster") != NULL && command_option(*ret, "kubeconfig") == NULL)
+		for (struct line_option *o; (o = line_option(l, "kubeconfig")) != NULL;)
+			o->name = "cluster";
 	return NULL;
 }
 
