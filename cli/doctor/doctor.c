@@ -137,6 +137,17 @@ static struct err *show_namespace(struct call *call, const char *ns)
 	return NULL;
 }
 
+static bool is_status_forbidden(const struct call *call)
+{
+	scoped_masters masters = { 0 };
+	scoped_err struct err *e = masters_find(call, &masters);
+	struct request_target api;
+
+	if (e == NULL)
+		e = masters_open_api(&masters, &api);
+	return e != NULL && e->code == ERR_FORBIDDEN;
+}
+
 struct err *run_doctor(struct call *call)
 {
 	struct value facts;
@@ -146,7 +157,7 @@ struct err *run_doctor(struct call *call)
 	if (call_has(call, "namespace"))
 		return show_namespace(call, call_text(call, "namespace"));
 	e = doctor_collect(call, false, &facts, &found);
-	if (e != NULL && e->code == ERR_FORBIDDEN) {
+	if (e != NULL && e->code == ERR_UNAVAILABLE && is_status_forbidden(call)) {
 		const char *ns = masters_context_namespace(call);
 
 		if (ns[0] != '\0') {
