@@ -6,10 +6,14 @@
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 #include "base/crash/work.h"
-#include "health/explain.h"
 #include "health/health.h"
 #include "health/examine/plan.h"
 #include "daemon/thresholds.h"
+
+/* Why something fails, as a clause that can follow "because". Both are NULL if that is not known. */
+struct explanation {
+	const char *text, *advice;
+};
 
 /* Work that is limited: see judge_may_search and judge_may_compare. */
 struct judge_budget {

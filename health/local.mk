@@ -16,8 +16,6 @@ health_libhealth_a_SOURCES = \
 	health/examine/protocol.h \
 	health/examine/sockets.c \
 	health/examine/sockets.h \
-	health/explain.c \
-	health/explain.h \
 	health/finding.c \
 	health/finding.h \
 	health/health.h \

@@ -16,7 +16,7 @@
 #include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/storage/volume/volume_plan.h"
-#include "api/client/events_cause.h"
+#include "api/client/events.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"

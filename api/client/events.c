@@ -14,7 +14,6 @@
 #define LOG_COMPONENT "events"
 #include "api/client/events.h"
 
-#include "api/client/events_cause.h"
 #include "api/client/events_correlate.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"

@@ -46,6 +46,9 @@ bool events_full(const struct events *e);
 /* All strings are copied. */
 void events_emit(struct events *e, const struct event_about *about, const char *type,
 		 const char *reason, const char *message);
+/* The same with the cause of a failure, for cause_of_event. It may be NULL. */
+void events_emit_because(struct events *e, const struct event_about *about, const char *type,
+			 const char *reason, const char *message, const struct cause *cause);
 /*
  * Records an Event of the newer form, as the scheduler does: with the action ("Binding") and a
  * related object (or NULL).

@@ -15,7 +15,6 @@ api_client_libclient_a_SOURCES = \
 	api/client/crashed_objects.h \
 	api/client/events.c \
 	api/client/events.h \
-	api/client/events_cause.h \
 	api/client/events_correlate.c \
 	api/client/events_correlate.h \
 	api/client/known.c \

@@ -19,9 +19,8 @@
 #include <stdlib.h>
 
 #include "api/client/cache_row.h"
-#include "api/client/events_cause.h"
+#include "api/client/events.h"
 #include "base/backoff.h"
-#include "base/cause/cause.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "ctrl/core/shared_lists.h"
@@ -106,7 +105,7 @@ static void send_event(struct run *r, const struct plan_op_event *e, const struc
 
 	/* A namespace that is being deleted takes no Events either. */
 	if (e->about == NULL || plan_failed_for_good(op) ||
-	    (e->unless != NULL && strcmp(cause_name(op->cause), e->unless) == 0))
+	    (e->unless != NULL && op->cause == e->unless))
 		return;
 	at = strstr(text, "%s");
 	if (at != NULL)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Events: counting, combining, dropping and sending. */
 #include "api/client/events.h"
-#include "api/client/events_cause.h"
 #include "api/machinery/tripod/causes.h"
 #include "base/cause/cause.h"
 #include "base/limits.h"
