@@ -140,9 +140,9 @@ static void divide_secrets(struct division *d, bool are_missing)
 }
 
 /* A pod may name any uid as its controller, so a log that two namespaces claim goes to neither. */
-static void divide_logs(struct division *d, const char *fact)
+static void divide_logs(struct division *d)
 {
-	const struct value *logs = value_get(d->whole->facts, fact);
+	const struct value *logs = value_get(d->whole->facts, "logs");
 	struct value homes = value_object();
 
 	VALUE_FOR(pod, logs != NULL ? judge_list(d->whole, "pods") : NULL) {
@@ -154,7 +154,7 @@ static void divide_logs(struct division *d, const char *fact)
 	for (size_t i = 0; i < value_member_count(logs); i++) {
 		const struct member *m = value_member_at(logs, i);
 
-		give_member(d, value_bytes(value_get_key(&homes, member_key(m))), fact, m);
+		give_member(d, value_bytes(value_get_key(&homes, member_key(m))), "logs", m);
 	}
 }
 
@@ -211,7 +211,6 @@ void judge_add_wordings(struct judge *j)
 
 	divide_objects(&d, "Secret");
 	divide_secrets(&d, false);
-	divide_logs(&d, "logs");
-	divide_logs(&d, "complaints");
+	divide_logs(&d);
 	judge_parts(&d, true);
 }

@@ -45,12 +45,6 @@ struct plan_op_event {
 	const struct cause *unless;
 };
 
-/*
- * Part of the error of the NamespaceLifecycle admission plugin. A create in a namespace that is
- * being deleted needs no event.
- */
-#define PLAN_TERMINATING "because it is being terminated"
-
 struct plan_op {
 	enum plan_op_type type;
 	uint32_t step;
