@@ -27,7 +27,7 @@
 #include "api/machinery/tripod/node_unreachable.h"
 #include "api/machinery/tripod/proxy_health.h"
 #include "api/machinery/tripod/replicated.h"
-#include "api/machinery/tripod/setup_causes.h"
+#include "api/machinery/cause/setup_causes.h"
 
 /* ---- Parts of the status ---- */
 

@@ -18,7 +18,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "base/cause/cause.h"
 #include "base/flow_pool.h"
 #include "base/limits.h"

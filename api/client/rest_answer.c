@@ -12,7 +12,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/status.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 
 static struct err corrupt = ERR_STATIC(ERR_CORRUPT, "malformed response of the API server");
 

@@ -129,8 +129,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/kubelet/sysctls.h \
 	api/machinery/metadata.c \
 	api/machinery/metadata.h \
-	api/machinery/tripod/causes.c \
-	api/machinery/tripod/causes.h \
+	api/machinery/cause/causes.c \
+	api/machinery/cause/causes.h \
 	api/machinery/tripod/drain.c \
 	api/machinery/tripod/drain.h \
 	api/machinery/tripod/object_work.c \
@@ -258,8 +258,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/loss.h \
 	api/machinery/tripod/proxy_health.c \
 	api/machinery/tripod/proxy_health.h \
-	api/machinery/tripod/refusal_adapter.c \
-	api/machinery/tripod/refusal_adapter.h \
+	api/machinery/cause/refusal_adapter.c \
+	api/machinery/cause/refusal_adapter.h \
 	api/machinery/tripod/traffic.c \
 	api/machinery/tripod/test_pod.h \
 	api/machinery/tripod/traffic.h \
@@ -279,7 +279,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/kept_volume.h \
 	api/machinery/tripod/replicated.c \
 	api/machinery/tripod/replicated.h \
-	api/machinery/tripod/setup_causes.h \
+	api/machinery/cause/setup_causes.h \
 	api/machinery/tripod/settings_map.c \
 	api/machinery/tripod/settings_map.h \
 	api/machinery/value.c \

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "base/array.h"
 #include "base/limits.h"
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"

@@ -6,7 +6,7 @@
  * its claims then. Admission refuses their new pods instead, and the empty claim that a StatefulSet
  * would create in place of the deleted one.
  */
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "cli/volumes/volumes.h"
 
 #define BINDINGS "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"

@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "base/address.h"
 
 /* ---- files of this machine ---- */

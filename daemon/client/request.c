@@ -3,7 +3,7 @@
 #include "daemon/client/request.h"
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "daemon/client/rpc.h"
 #include "net/http/http_client.h"
 #include "base/os/system_clock.h"

@@ -6,7 +6,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "base/cause/cause.h"
 #include "base/os/system_clock.h"
 #include "daemon/client/terminal.h"

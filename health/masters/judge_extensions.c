@@ -4,7 +4,7 @@
  * which wait for those. A webhook is known to fail by its Service, by a dry run, or by a call that a
  * master has made for somebody else. [fields: unchecked]
  */
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "base/cause/cause.h"
 #include "health/judge.h"
 

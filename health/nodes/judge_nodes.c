@@ -5,7 +5,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/node_tunnel.h"
-#include "api/machinery/tripod/setup_causes.h"
+#include "api/machinery/cause/setup_causes.h"
 #include "base/cause/cause.h"
 #include "base/ip.h"
 #include "health/judge.h"

@@ -4,7 +4,7 @@
  * cause comes from the node's Events and the exit status. A log is only quoted.
  * [fields: unchecked]
  */
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "base/cause/cause.h"
 #include "health/judge.h"
 

@@ -3,7 +3,7 @@
  * step: findings about pods, in the order of their lives: scheduled, started, ready, ended. That of a
  * pod whose node, claim or namespace is blamed is an effect.
  */
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "base/cause/cause.h"
 #include "health/judge.h"
 #include "health/workloads/conditions_adapter.h"

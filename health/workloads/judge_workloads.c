@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: findings about controllers, Jobs, autoscalers and disruption budgets. [fields: unchecked] */
-#include "api/machinery/tripod/causes.h"
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/causes.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "base/cause/cause.h"
 #include "health/judge.h"
 #include "health/workloads/conditions_adapter.h"

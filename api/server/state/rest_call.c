@@ -8,7 +8,7 @@
 #include "api/server/state/rest_call.h"
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "api/server/server_impl.h"
 #include "base/cause/cause.h"
 #include "base/limits.h"

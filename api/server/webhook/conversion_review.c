@@ -3,7 +3,7 @@
  * step: the ConversionReview and validation of its response (conversion/webhook_converter.go). A
  * webhook can change the content of an object, but not its identity.
  */
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "api/server/webhook/conversion.h"
 
 #include "api/machinery/go_print.h"

@@ -10,7 +10,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/status.h"
 #include "api/machinery/codec/yaml.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "api/server/webhook/webhook.h"
 #include "base/cause/cause.h"
 #include "base/limits.h"

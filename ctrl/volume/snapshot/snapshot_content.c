@@ -8,7 +8,7 @@
  * Nothing else erases a complete snapshot. An incomplete one is deleted as soon as nobody waits for it.
  * [fields: unchecked]
  */
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "base/cause/cause.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/snapshot/snapshots.h"

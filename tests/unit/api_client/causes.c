@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Causes on their way through a Status, and in the texts of servers that send none. */
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 
 #include "api/client/rest.h"
 #include "api/machinery/codec/json.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Events: counting, combining, dropping and sending. */
 #include "api/client/events.h"
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 #include "base/cause/cause.h"
 #include "base/limits.h"
 

@@ -3,8 +3,8 @@
  * Reads refusals that come without a cause: those of earlier releases and of aggregated servers, and
  * those that a condition quotes. Pure.
  */
-#ifndef API_MACHINERY_TRIPOD_REFUSAL_ADAPTER_H
-#define API_MACHINERY_TRIPOD_REFUSAL_ADAPTER_H
+#ifndef API_MACHINERY_CAUSE_REFUSAL_ADAPTER_H
+#define API_MACHINERY_CAUSE_REFUSAL_ADAPTER_H
 
 #include "base/err.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: causes in objects of the API. */
-#include "api/machinery/tripod/causes.h"
+#include "api/machinery/cause/causes.h"
 
 #include "api/machinery/metadata.h"
 #include "api/machinery/status.h"
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 #include "base/cause/cause.h"
 
 /* Kubernetes' clients look for the types of causes that they know, and ignore these. */

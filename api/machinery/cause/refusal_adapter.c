@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: the fixed parts of refusals. They have spaces or slashes, so no object's name can match. */
-#include "api/machinery/tripod/refusal_adapter.h"
+#include "api/machinery/cause/refusal_adapter.h"
 
 #include "api/machinery/status.h"
 #include "base/cause/match.h"

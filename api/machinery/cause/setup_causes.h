@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How a Node carries the causes of its condition SetupIncomplete. */
-#ifndef API_MACHINERY_TRIPOD_SETUP_CAUSES_H
-#define API_MACHINERY_TRIPOD_SETUP_CAUSES_H
+#ifndef API_MACHINERY_CAUSE_SETUP_CAUSES_H
+#define API_MACHINERY_CAUSE_SETUP_CAUSES_H
 
 /*
  * An annotation with a JSON object, from items of the condition's message to names of causes. With

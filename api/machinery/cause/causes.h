@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How a Status and an Event carry a cause (base/cause/cause.h). Pure. */
-#ifndef API_MACHINERY_TRIPOD_CAUSES_H
-#define API_MACHINERY_TRIPOD_CAUSES_H
+#ifndef API_MACHINERY_CAUSE_CAUSES_H
+#define API_MACHINERY_CAUSE_CAUSES_H
 
 #include "api/machinery/value.h"
 
