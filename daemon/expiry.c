@@ -11,12 +11,11 @@
 #include "base/metrics.h"
 #include "base/os/directory.h"
 #include "base/os/system_clock.h"
-#include "daemon/thresholds.h"
 #include "net/tls/pki.h"
 
 #define DAY_S      (24 * 3600)
-#define WARN_MIN_S ((int64_t)HEALTH_CERTIFICATE_DAYS * DAY_S)
-#define WARN_MAX_S ((int64_t)HEALTH_AUTHORITY_DAYS * DAY_S)
+#define WARN_MIN_S ((int64_t)EXPIRY_NOTICE_DAYS * DAY_S)
+#define WARN_MAX_S ((int64_t)365 * DAY_S) /* For a long-lived CA. */
 
 METRIC_GAUGE(expiration, "tripod_certificate_expiration_timestamp_seconds",
 	     "Unix time at which the first certificate of this daemon expires");

@@ -5,6 +5,8 @@
 
 #include "base/mem.h"
 
+#define EXPIRY_NOTICE_DAYS 30
+
 /*
  * Returns the earliest end (Unix seconds) of the certificates in these files and directories (*.crt);
  * 0: there are none. Sets the metric, and logs a warning for each that ends soon, once a

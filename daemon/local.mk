@@ -84,8 +84,6 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/own_address.h \
 	daemon/ownership.c \
 	daemon/ownership.h \
-	daemon/thresholds.c \
-	daemon/thresholds.h \
 	daemon/version.c \
 	daemon/version.h
 $(daemon_libdaemon_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -8,7 +8,7 @@
 #include "base/crash/work.h"
 #include "health/health.h"
 #include "health/examine/plan.h"
-#include "daemon/thresholds.h"
+#include "health/thresholds.h"
 
 /* Why something fails, as a clause that can follow "because". Both are NULL if that is not known. */
 struct explanation {

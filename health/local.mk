@@ -71,6 +71,8 @@ health_libhealth_a_SOURCES = \
 	health/process/steps.h \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
+	health/thresholds.c \
+	health/thresholds.h \
 	health/wording.c \
 	health/workloads/conditions_adapter.c \
 	health/workloads/conditions_adapter.h \

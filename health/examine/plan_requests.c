@@ -10,7 +10,7 @@
 #include "daemon/client/terminal.h"
 #include "health/judge.h"
 #include "health/examine/plan.h"
-#include "daemon/thresholds.h"
+#include "health/thresholds.h"
 
 #define TRIALS_MAX         64
 #define DELETION_LISTS_MAX 128

@@ -15,7 +15,7 @@
 #include "base/array.h"
 #include "daemon/client/terminal.h"
 #include "health/health.h"
-#include "daemon/thresholds.h"
+#include "health/thresholds.h"
 #include "master/health/facts.h"
 
 #define LIST_BYTES_MAX  ((size_t)16 << 20) /* As stored, of a list without namespaces. */

@@ -4,7 +4,7 @@
 #define WORKERS_DIAGNOSIS_MACHINE_TESTS_H
 
 #include "daemon/config/config.h"
-#include "daemon/thresholds.h"
+#include "health/thresholds.h"
 
 #define CHECK_FINDINGS_MAX 128
 

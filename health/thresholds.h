@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The one limit of each quantity, for every command, alert and rule. Pure. */
-#ifndef DAEMON_THRESHOLDS_H
-#define DAEMON_THRESHOLDS_H
+#ifndef HEALTH_THRESHOLDS_H
+#define HEALTH_THRESHOLDS_H
 
 #include "api/machinery/space/account.h"
+#include "daemon/expiry.h"
 #include "health/finding.h"
 
 #define HEALTH_STORE_USED_PERCENT  80 /* Of the quota. */
@@ -11,8 +12,7 @@
 /* Tokens and Leases are checked with tolerances of some seconds. */
 #define HEALTH_CLOCK_WARNING_MS  1000
 #define HEALTH_CLOCK_ERROR_MS    5000
-#define HEALTH_CERTIFICATE_DAYS  30
-#define HEALTH_AUTHORITY_DAYS    365 /* Log and `tripod check` warn so early of a long-lived CA. */
+#define HEALTH_CERTIFICATE_DAYS  EXPIRY_NOTICE_DAYS
 #define HEALTH_LAG_ENTRIES       10000
 #define HEALTH_RESTARTS_USUAL    2  /* Of a container, as while its database starts. */
 #define HEALTH_ELECTIONS_AN_HOUR 10 /* An upgrade and a reboot of all masters cause fewer. */

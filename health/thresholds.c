@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: compares quantities with their limits. Any numbers are accepted, since machines report them. */
-#include "daemon/thresholds.h"
+#include "health/thresholds.h"
 
 #define DAY_S INT64_C(86400)
 
