@@ -41,8 +41,8 @@ enum plan_op_type {
 struct plan_op_event {
 	const struct event_about *about; /* NULL means no event. */
 	const char *type, *reason, *message;
-	/* Suppresses the event if the error has this cause. May be NULL. */
-	const struct cause *unless;
+	/* Suppresses the event if the error has this code; 0 for none. */
+	enum err_code unless;
 };
 
 struct plan_op {

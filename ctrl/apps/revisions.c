@@ -226,7 +226,7 @@ static void plan_create_revision(struct revisions *r, struct bytes data)
 	op->on_failure =
 		(struct plan_op_event){ owner_refs_about(a, r->owner, r->kind), EVENT_WARNING,
 					"FailedCreate", "Error creating ControllerRevision: %s",
-					"already exists" };
+					ERR_ALREADY_EXISTS };
 	r->rc->plan->rerun = true;
 }
 

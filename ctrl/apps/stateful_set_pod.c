@@ -87,7 +87,7 @@ void stateful_create(struct stateful *s, int64_t ordinal)
 		s->about, EVENT_WARNING, "FailedCreate",
 		arena_printf(a, "create Pod %s in StatefulSet %s failed error: %%s", name,
 			     s->row->name),
-		"already exists" /* CreateStatefulPod: "sink already exists errors" */
+		ERR_ALREADY_EXISTS /* CreateStatefulPod: "sink already exists errors" */
 	};
 }
 

@@ -244,7 +244,7 @@ static void rescale_target(struct autoscaling *h, int64_t desired, const char *r
 		(struct plan_op_event){ h->about, EVENT_WARNING, "FailedRescale",
 					arena_printf(a, "New size: %lld; reason: %s; error: %%s",
 						     (long long)desired, reason),
-					CAUSE(ObjectModified) };
+					ERR_CONFLICT };
 	set_replicas(h, desired);
 	set_condition(h, "AbleToScale", "True", "SucceededRescale",
 		      arena_printf(a,

@@ -105,7 +105,7 @@ static void send_event(struct run *r, const struct plan_op_event *e, const struc
 
 	/* A namespace that is being deleted takes no Events either. */
 	if (e->about == NULL || plan_failed_for_good(op) ||
-	    (e->unless != NULL && op->cause == e->unless))
+	    (e->unless != ERR_OK && op->code == e->unless))
 		return;
 	at = strstr(text, "%s");
 	if (at != NULL)

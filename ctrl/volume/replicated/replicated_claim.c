@@ -258,7 +258,7 @@ static void expand_volume(struct provision *p)
 			    kind_message(KIND_REPLICATED_VOLUME), object)
 			->on_failure =
 			(struct plan_op_event){ p->about, EVENT_WARNING, "VolumeResizeFailed", "%s",
-						"has been modified" };
+						ERR_CONFLICT };
 	} else if (replicated_usable_bytes(&r) >= r.bytes) {
 		hand_over_to_node(p, volume, size);
 	}
