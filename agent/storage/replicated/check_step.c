@@ -165,7 +165,11 @@ static bool lacks_verdict(const struct volume_turn *t, const struct volume_copy 
 		return false;
 	if (is_disputed(t) || r->repair[0] != '\0')
 		return true;
-	return source != NULL && !source->is_retiring ? c == source : !c->is_retiring;
+	if (c != source)
+		return (source == NULL || source->is_retiring) && !c->is_retiring;
+	/* Until it has retired, md still copies from it. */
+	return !c->is_retiring || t->view->facts->array == ARRAY_RESYNCING ||
+	       replicated_count(r, COPY_STALE) > 0;
 }
 
 static const struct volume_copy *find_unchecked(const struct volume_turn *t)
@@ -326,7 +330,15 @@ bool check_allows_resync(const struct volume_turn *t)
 	return !is_disputed(t) && find_unchecked(t) == NULL;
 }
 
-/* Even an empty copy waits for the check if an older one is deleted in its favour. */
+bool check_precedes_join(const struct replicated_record *r)
+{
+	size_t written = 0;
+
+	COPIES_FOR(c, r)
+		written += c->state != COPY_REMOVED && !replicated_is_unwritten(c);
+	return written > 1;
+}
+
 bool check_allows_join(const struct volume_turn *t, const struct volume_copy *c)
 {
 	const struct replicated_record *r = t->view->record;
@@ -335,10 +347,7 @@ bool check_allows_join(const struct volume_turn *t, const struct volume_copy *c)
 		return false;
 	if (replicated_is_disputed(r) && !replicated_may_lose(r, c))
 		return false;
-	COPIES_FOR(other, r)
-		if (other->state == COPY_STALE && !replicated_is_unwritten(other))
-			return find_unchecked(t) == NULL;
-	return true;
+	return !check_precedes_join(r) || find_unchecked(t) == NULL;
 }
 
 bool check_allows_retirement(const struct volume_turn *t, const struct volume_copy *c)

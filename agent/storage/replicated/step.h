@@ -285,6 +285,8 @@ void check_job_ended(struct check_memory *m, const struct volume_job *job,
 bool check_allows_assembly(const struct volume_turn *t);
 bool check_allows_absence(const struct volume_turn *t); /* Of a current copy, at the assembly. */
 bool check_allows_resync(const struct volume_turn *t);
+/* Even an empty copy waits for a check, since any other may be deleted in its favour once it is stale. */
+bool check_precedes_join(const struct replicated_record *r);
 bool check_allows_join(const struct volume_turn *t, const struct volume_copy *c);
 bool check_allows_retirement(const struct volume_turn *t, const struct volume_copy *c);
 /* If not, *ret_refusal is the reason, or NULL while that is open. */

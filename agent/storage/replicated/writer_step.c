@@ -448,7 +448,7 @@ static bool is_resync_held(const struct volume_facts *f)
 /* Some data is about to be replaced by that of the sources. */
 static bool is_overwrite_due(const struct volume_view *v)
 {
-	bool has_old_data = false, has_joiner = false;
+	bool has_joiner = false;
 
 	if (!is_running(v->facts))
 		return false;
@@ -457,10 +457,9 @@ static bool is_overwrite_due(const struct volume_view *v)
 			return true;
 		if (c->state != COPY_STALE)
 			continue;
-		has_old_data |= !replicated_is_unwritten(c);
 		has_joiner |= is_reachable(v, c) && may_rejoin(v, c);
 	}
-	return (has_old_data && has_joiner) || is_resync_held(v->facts) ||
+	return (has_joiner && check_precedes_join(v->record)) || is_resync_held(v->facts) ||
 	       v->record->repair[0] != '\0';
 }
 
