@@ -20,7 +20,7 @@ static const size_t divisors[] = { 1, 1, 1, 4, 8, 32 };
 
 /* ---- allowances ---- */
 
-static const char *name_secret(struct gateway_run *r)
+const char *gateway_name_allowances(struct gateway_run *r)
 {
 	return arena_printf(r->a, "%sallowances", r->table->prefix);
 }
@@ -40,7 +40,7 @@ static bool has_table(struct gateway_run *r)
 void gateway_read_allowances(struct gateway_run *r)
 {
 	const struct cache_row *row =
-		gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name_secret(r));
+		gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, gateway_name_allowances(r));
 	struct value *stored = ARENA_NEW(r->a, struct value);
 	scoped_err struct err *e = NULL;
 
@@ -57,10 +57,10 @@ void gateway_read_allowances(struct gateway_run *r)
 }
 
 /* A namespace loses its allowance with its last object, and needs none for half of the smallest budget. */
-void gateway_store_allowances(struct gateway_run *r)
+struct value gateway_list_allowances(struct gateway_run *r)
 {
 	const char **names = arena_alloc(r->a, r->budgets.count * sizeof(*names));
-	struct value all = value_object(), *data = ARENA_NEW(r->a, struct value);
+	struct value all = value_object();
 	size_t pos = 0, count = 0;
 	struct bytes ns;
 	void *unused;
@@ -75,9 +75,7 @@ void gateway_store_allowances(struct gateway_run *r)
 		if (amount > BUDGET / divisors[ARRAY_SIZE(divisors) - 1] / 2)
 			value_set(r->a, &all, names[i], value_int((int64_t)amount));
 	}
-	*data = value_object();
-	gateway_set_entry(r->a, data, "allowances", BYTES_STR(arena_json_text(r->a, &all)));
-	map_set(&r->copies, BYTES_STR(name_secret(r)), data);
+	return all;
 }
 
 /* ---- budgets ---- */

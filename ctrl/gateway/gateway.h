@@ -173,10 +173,11 @@ bool gateway_is_defined(const struct cache_kind *definitions, enum controller_ki
 
 /* ---- budget.c ---- */
 
-/* Call it before anything is spent. Both need the cache of Secrets. */
+const char *gateway_name_allowances(struct gateway_run *r); /* Their Secret. */
+/* Call it before anything is spent. Needs the cache of Secrets. */
 void gateway_read_allowances(struct gateway_run *r);
-/* Adds their Secret to the copies. Call it when all objects are read. */
-void gateway_store_allowances(struct gateway_run *r);
+/* Those to store, by namespace. Call it when all objects are read. */
+struct value gateway_list_allowances(struct gateway_run *r);
 struct budget *gateway_need_budget(struct gateway_run *r, const char *ns);
 /* Calls `visit` for each row, at the cost of its namespace. */
 void gateway_visit(struct gateway_run *r, const struct cache_row *const *rows, size_t count,

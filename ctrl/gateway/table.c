@@ -4,6 +4,7 @@
  *
  * Each record is complete in one Secret, so agents may see the Secrets change in any order. Only copies of
  * certificates and users are written before the records that name them, and deleted after these.
+ * The Secret of allowances is created first and deleted last, since a table without it has no budgets (budget.c).
  *
  * The table also records which ports of the nodes a Gateway has. Its Service could not, since users may change that.
  * [fields: unchecked]
@@ -266,16 +267,57 @@ void gateway_plan_table(struct gateway_run *r)
 	gateway_plan_secrets(r, &records);
 }
 
+/* If an operation from this index on fails, later groups do not run. */
+static void require_success(struct plan *plan, uint32_t first)
+{
+	for (uint32_t i = first; i < plan->op_count; i++)
+		plan->ops[i].alone = false;
+}
+
+static void plan_allowances(struct gateway_run *r, const struct value *allowances)
+{
+	const uint32_t first = r->rc->plan->op_count;
+	struct value data = value_object();
+
+	gateway_set_entry(r->a, &data, "allowances", BYTES_STR(arena_json_text(r->a, allowances)));
+	plan_secret(r, gateway_name_allowances(r), data);
+	if (r->allowances == NULL && !r->measures_allowances) /* The table is new. */
+		require_success(r->rc->plan, first);
+}
+
+static void plan_removals(struct gateway_run *r)
+{
+	const struct cache_row *allowances =
+		gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, gateway_name_allowances(r));
+	struct plan *plan = r->rc->plan;
+	const uint32_t first = plan->op_count;
+	struct cache_cursor at;
+
+	plan_group_begin(plan, false);
+	for (const struct cache_row *row =
+		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), GATEWAY_TABLE_NAMESPACE, &at);
+	     row != NULL; row = cache_next(&at))
+		if (row != allowances && gateway_is_of_table(r, row))
+			gateway_plan_removal(r, row);
+	plan_group_end(plan);
+	if (!gateway_is_of_table(r, allowances) ||
+	    map_get_u64(&r->kept, (uintptr_t)allowances) != NULL)
+		return;
+	require_success(plan, first);
+	gateway_plan_removal(r, allowances);
+}
+
 void gateway_plan_secrets(struct gateway_run *r, const struct value *records)
 {
+	const struct value allowances = gateway_list_allowances(r);
 	struct plan *plan = r->rc->plan;
-	struct cache_cursor at;
 	struct bytes name;
 	size_t pos = 0;
 	void *data;
 
-	if (value_member_count(records) > 0 || r->copies.count > 0)
-		gateway_store_allowances(r);
+	if (value_member_count(records) > 0 || r->copies.count > 0 ||
+	    value_member_count(&allowances) > 0)
+		plan_allowances(r, &allowances);
 	plan_group_begin(plan, false);
 	while (map_next(&r->copies, &pos, &name, &data))
 		plan_secret(r, arena_text(r->a, name), *(struct value *)data);
@@ -287,13 +329,7 @@ void gateway_plan_secrets(struct gateway_run *r, const struct value *records)
 		plan_secret(r, arena_text(r->a, member_key(m)), m->value);
 	}
 	plan_group_end(plan);
-	plan_group_begin(plan, false);
-	for (const struct cache_row *row =
-		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), GATEWAY_TABLE_NAMESPACE, &at);
-	     row != NULL; row = cache_next(&at))
-		if (gateway_is_of_table(r, row))
-			gateway_plan_removal(r, row);
-	plan_group_end(plan);
+	plan_removals(r);
 }
 
 bool gateway_plan_table_removal(struct gateway_run *r)
@@ -301,6 +337,8 @@ bool gateway_plan_table_removal(struct gateway_run *r)
 	struct reconcile *rc = r->rc;
 	struct client_target target = { "", "v1", "secrets", GATEWAY_TABLE_NAMESPACE, "", "" };
 	const struct plan_op *listed = plan_result(rc->results, "table");
+	const char *allowances = gateway_name_allowances(r);
+	bool has_allowances = false;
 	struct value list;
 	struct err *e;
 
@@ -321,9 +359,18 @@ bool gateway_plan_table_removal(struct gateway_run *r)
 	}
 	VALUE_FOR(secret, value_get(&list, "items")) {
 		target.name = metadata_name(rc->arena, secret);
-		if (value_is(value_get(secret, "type"), GATEWAY_TABLE_TYPE) &&
-		    has_own_prefix(r, target.name) && !metadata_is_deleting(secret))
+		if (!value_is(value_get(secret, "type"), GATEWAY_TABLE_TYPE) ||
+		    !has_own_prefix(r, target.name) || metadata_is_deleting(secret))
+			continue;
+		if (strcmp(target.name, allowances) == 0)
+			has_allowances = true;
+		else
 			plan_delete_target(rc->plan, &target);
+	}
+	/* Guards that are closed after crashes will need their allowances again. */
+	if (has_allowances && strcmp(rc->name, GATEWAY_CLOSING_KEY) != 0) {
+		target.name = allowances;
+		plan_delete_target(rc->plan, &target);
 	}
 	if (rc->plan->op_count == 0)
 		return false;

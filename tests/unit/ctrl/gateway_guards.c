@@ -214,6 +214,72 @@ TEST(middleware, costly_guards_close_only_the_newest_ingresses_of_their_namespac
 	CHECK(strstr(f.events, "too costly") != NULL);
 	remove_allowances(&f, "tripod-guards-allowances");
 	CHECK(has_steps(&f, "a-i14"));
+
+	/* The allowance outlasts a mistake that leaves no valid Ingress. */
+	fixture_store(&f, KIND_INGRESS, "b", "i", BYTES(NULL, 0));
+	fixture_put(&f, KIND_MIDDLEWARE, "a", "m", "{spec: {unknown: {}}}");
+	fixture_settle(&f);
+	CHECK(!has_steps(&f, "a-i0"));
+	put_costly_middleware(&f, "a");
+	fixture_settle(&f);
+	CHECK(has_steps(&f, "a-i14"));
+	fixture_end(&f);
+}
+
+/* The Secrets of a plan. "," precedes one that waits for the success of the one before, "&" any other. */
+static const char *order_of_writes(struct fixture *f, const char *key, const struct plan *results)
+{
+	const char *text = "";
+	struct plan plan;
+
+	plan_init(&plan, &f->a, 1);
+	CHECK_OK(middleware_controller.reconcile(
+		&(struct reconcile){ .name = key,
+				     .arena = &f->a,
+				     .kinds = f->kinds,
+				     .plan = &plan,
+				     .results = results,
+				     .monotonic_ms = f->memory.next_run_ms,
+				     .shared = &f->memory }));
+	for (uint32_t i = 0; i < plan.op_count; i++) {
+		const struct plan_op *op = &plan.ops[i];
+		const bool waits = i == 0 || (op[-1].step != op->step && !op[-1].alone);
+
+		text = arena_printf(&f->a, "%s%c%s", text, waits ? ',' : '&',
+				    op->target.name + strlen(GATEWAY_GUARDS_PREFIX));
+	}
+	return text;
+}
+
+#define LISTED(name)                                                                               \
+	"{\"type\":\"" GATEWAY_TABLE_TYPE                                                          \
+	"\",\"metadata\":{\"name\":\"" GATEWAY_GUARDS_PREFIX name "\"}}"
+
+TEST(middleware, an_interrupted_plan_leaves_no_table_without_allowances)
+{
+	struct set_aside item = { .name = { .actor = "middleware-controller",
+					    .name = GATEWAY_KEY } };
+	struct plan_op list = { .tag = "table",
+				.answer = BYTES_STR(
+					"{\"items\":[" LISTED("allowances") "," LISTED("x") "]}") };
+	const struct plan listed = { .ops = &list, .op_count = 1 };
+	const char *closing;
+	struct fixture f;
+
+	begin_guards(&f);
+	f.controller = &middleware_controller;
+	put_ingress(&f, "a", "i", "h", 2000);
+	CHECK_STR(order_of_writes(&f, GATEWAY_KEY, NULL), ",allowances,ingress-a-i");
+	fixture_settle(&f);
+	fixture_store(&f, KIND_INGRESS, "a", "i", BYTES(NULL, 0));
+	CHECK_STR(order_of_writes(&f, GATEWAY_KEY, NULL), ",ingress-a-i,allowances");
+	set_aside_replace(&item, 1);
+	closing = order_of_writes(&f, GATEWAY_CLOSING_KEY, &listed);
+	set_aside_replace(NULL, 0);
+	CHECK_STR(closing, ",x");
+	fixture_store(&f, KIND_MIDDLEWARE, "a", "m", BYTES(NULL, 0));
+	fixture_store(&f, KIND_MIDDLEWARE, "b", "m", BYTES(NULL, 0));
+	CHECK_STR(order_of_writes(&f, GATEWAY_KEY, &listed), ",x,allowances");
 	fixture_end(&f);
 }
 
