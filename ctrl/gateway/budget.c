@@ -7,7 +7,6 @@
  *
  * Earlier releases had no budgets, and what they served must stay served. So the first run on their table
  * refuses nothing, and stores what each namespace cost as an allowance beside its budget.
- * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
 #include "base/limits.h"
