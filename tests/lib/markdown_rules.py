@@ -16,6 +16,7 @@ INTERNALS = "docs/internals/"
 GUIDES = ("docs/start/", "docs/install/", "docs/applications/", "docs/operate/", "docs/repair/")
 GUIDE_WORDS = 900
 MANUAL_WORDS = 65000
+INTERNALS_WORDS = 60000
 FORMATS_PAGE = "docs/reference/releases.md"
 
 FENCED = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
@@ -29,6 +30,7 @@ FORMATS_TABLE = re.compile(r"(?<=^## Data formats\n)(?:(?![|#]).*\n)*((?:\|.*\n)
 # After the word commit, or in a version. A hash that stands alone needs a digit and a letter.
 NAMED_COMMIT = re.compile(r"(?:\b[Cc]ommits?\s+`?|\d-g)([0-9a-f]{7,40})\b")
 LONE_COMMIT = re.compile(r"(?<![\w-])(?=[a-f]*\d)(?=\d*[a-f])([0-9a-f]{7,12}|[0-9a-f]{40})\b")
+FUNCTION = re.compile(r"`(\w+)\(\)`\s+in\s+`([\w-]+/[\w/-]+\.[ch])`")
 TEST_PATH = re.compile(r"(?<![\w-])tests/")
 SOURCE_ENDINGS = (".c", ".h", ".tbl", ".proto", ".mk", ".md", ".js", ".lua", ".py", ".sh")
 
@@ -61,6 +63,7 @@ class Tree:
         def read(path: str) -> str:
             return Path(top, path).read_text(encoding="utf-8")
 
+        self.read = read
         self.pages = {path: read(path) for path in files if path.endswith(".md")}
         self.directories = {str(parent) for path in files for parent in Path(path).parents} - {"."}
         # Programs that make builds have a name, but are no files of the tree.
@@ -111,6 +114,14 @@ def missing_files(tree: Tree, page: str) -> Iterator[str]:
             yield place(page, match, f"there is no {name}")
 
 
+def missing_functions(tree: Tree, page: str) -> Iterator[str]:
+    """With the words `name()` in `dir/file.c`, that file must define or declare the function."""
+    for match in FUNCTION.finditer(tree.pages[page]):
+        name, path = match.groups()
+        if path not in tree.files or not re.search(rf"^(\w.*\W)?{name}\(", tree.read(path), re.MULTILINE):
+            yield place(page, match, f"{path} has no function {name}")
+
+
 def named_commits(tree: Tree, page: str) -> Iterator[str]:
     """Examples in blocks of code have other ids that look like a hash."""
     text = tree.pages[page]
@@ -137,6 +148,8 @@ def long_manual(tree: Tree) -> Iterator[str]:
             yield f"{page}: in none of the manual's directories"
     if (words := sum(len(tree.pages[page].split()) for page in pages)) > MANUAL_WORDS:
         yield f"docs: the pages for users have {words} words, at most {MANUAL_WORDS}"
+    if (words := sum(len(text.split()) for page, text in tree.pages.items() if page.startswith(INTERNALS))) > INTERNALS_WORDS:
+        yield f"docs: the pages for developers have {words} words, at most {INTERNALS_WORDS}"
 
 
 def missing_pages(tree: Tree) -> Iterator[str]:
@@ -160,6 +173,7 @@ def problems(top: str, files: list[str]) -> Iterator[str]:
         yield from long_lines(tree, page)
         yield from broken_links(tree, page)
         yield from missing_files(tree, page)
+        yield from missing_functions(tree, page)
         yield from named_commits(tree, page)
         yield from faults_of_a_guide(tree, page)
     yield from long_manual(tree)
