@@ -27,10 +27,10 @@ static const char *describe_gap(const struct step *s)
 	const struct rollout_examination *examination = s->facts->examination;
 
 	if (examination == NULL)
-		return "its examination has not ended";
+		return "the check of its health has not ended";
 	if (examination->gap == NULL)
 		return NULL;
-	return arena_printf(s->a, "it cannot be examined (see --ignore-findings): %s",
+	return arena_printf(s->a, "its health cannot be checked (see --ignore-findings): %s",
 			    examination->gap);
 }
 
@@ -104,7 +104,7 @@ static const char *describe_doubt(const struct step *s, enum rollout_wait *ret_w
 	if (f != NULL)
 		return arena_printf(s->a, "it had a new finding, which may return: %s", f->text);
 	if (s->facts->examination->streak < ROLLOUT_STREAK_MIN)
-		return "it has not been examined often enough";
+		return "it has not been healthy for long enough";
 	return NULL;
 }
 

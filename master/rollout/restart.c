@@ -107,7 +107,7 @@ static bool follow_daemon(struct step *s, struct rollout_machine *m, const Tripo
 	if (o == NULL)
 		return false;
 	if (o->state == ORDER(GIVEN))
-		step_wait(s, m, WAIT_STEP, "it has not taken the order");
+		step_wait(s, m, WAIT_STEP, "it has not begun its restart");
 	else if (o->state == ORDER(TAKEN) && o->member)
 		step_wait(s, m, WAIT_STEP, "its store has not returned");
 	else if (o->state == ORDER(TAKEN))

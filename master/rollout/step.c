@@ -191,7 +191,7 @@ void step_fail(struct step *s, struct rollout_machine *m, const char *why)
 static void count_withdrawal(struct step *s, struct rollout_machine *m, const char *why)
 {
 	if (s->plan->state == ROLLOUT_RUNNING && ++m->withdrawals >= WITHDRAWALS_MAX)
-		stop_at(s, m, arena_printf(s->a, "its order was put off again and again: %s", why));
+		stop_at(s, m, arena_printf(s->a, "its step was put off again and again: %s", why));
 }
 
 void step_withdraw(struct step *s, struct rollout_machine *m, const char *why)

@@ -58,7 +58,7 @@ static bool follow_order(struct step *s, struct rollout_machine *m, const Tripod
 void upgrade_ask(struct step *s, struct rollout_machine *m)
 {
 	static const char silence[] =
-		"takes no orders, probably since its Tripod is older: upgrade it there";
+		"does not answer the upgrade, probably since its Tripod is older: upgrade it there";
 	const Tripod__V1__Order *o = step_need_order(s, name_order(m, ACTION(CHECK)));
 	const bool has_failed_before = m == s->plan->turn.machine;
 

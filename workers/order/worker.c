@@ -172,7 +172,7 @@ static struct err *call_action(struct order_worker *w)
 	bool is_master;
 
 	if (action >= ARRAY_SIZE(actions) || actions[action] == NULL)
-		return err_new(ERR_UNIMPLEMENTED, "its Tripod does not know this order");
+		return err_new(ERR_UNIMPLEMENTED, "its Tripod does not know this step");
 	/* Every kind of rollout ends the daemon, which could not start again. */
 	TRY(config_check(w->config, &is_master));
 	return actions[action](w);

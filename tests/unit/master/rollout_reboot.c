@@ -477,7 +477,7 @@ TEST(reboots, nothing_is_cordoned_before_the_first_examination)
 	CHECK_STR(find_cordoned(), "");
 	wait_seconds(600 + 120);
 	CHECK_INT(plan.state, REBOOT_STATE(STOPPED));
-	CHECK_STR(plan.message, "m1: its examination has not ended");
+	CHECK_STR(plan.message, "m1: the check of its health has not ended");
 }
 
 TEST(reboots, a_new_finding_stops_them_until_it_is_gone)
@@ -569,7 +569,8 @@ TEST(reboots, a_finding_that_had_gone_before_the_change_is_new_after_it)
 
 TEST(reboots, an_examination_with_a_gap_counts_neither_before_nor_after)
 {
-	static const char message[] = "m1: it cannot be examined (see --ignore-findings): busy";
+	static const char message[] =
+		"m1: its health cannot be checked (see --ignore-findings): busy";
 
 	examination.gap = "busy";
 	view.node.is_cordoned = true;

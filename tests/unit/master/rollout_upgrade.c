@@ -418,7 +418,7 @@ TEST(rollout_upgrade, a_master_that_flaps_stops_it)
 			cut_power(&c, 2, 20);
 		run_tick(&c);
 	}
-	CHECK_STR(c.plan->message, "x: its order was put off again and again: b is down");
+	CHECK_STR(c.plan->message, "x: its step was put off again and again: b is down");
 }
 
 TEST(rollout_upgrade, a_new_finding_takes_the_release_back_and_an_old_one_does_not)
@@ -441,7 +441,7 @@ TEST(rollout_upgrade, a_trial_that_cannot_be_examined_is_not_kept)
 		run_tick(&c);
 	c.examinations_hang = true;
 	run_until(&c, PLAN(STOPPED));
-	CHECK(strstr(c.plan->message, "its examination has not ended") != NULL);
+	CHECK(strstr(c.plan->message, "the check of its health has not ended") != NULL);
 	CHECK(!c.machines[1].is_new);
 }
 
