@@ -95,11 +95,15 @@ static bool line_names_cluster(const struct line *l, const struct command *c)
 	return false;
 }
 
+static bool changes_volumes(const struct call *call)
+{
+	return strstr(call->command->arguments, "CLAIM") != NULL && !call_only_reads(call);
+}
+
 /* Commands for objects of any kind confirm the namespace when they know that the kind has one. */
 static bool changes_claim(const struct call *call)
 {
-	return strstr(call->command->arguments, "CLAIM") != NULL && call->arguments[0] != NULL &&
-	       !call_only_reads(call);
+	return changes_volumes(call) && call->arguments[0] != NULL;
 }
 
 /*
@@ -110,7 +114,9 @@ static struct err *adopt_context_namespace(struct line *l, struct call *call)
 {
 	const struct line_option *cluster = line_option(l, "cluster");
 	const bool is_new = cluster != NULL && strcmp(cluster->typed, "--kubeconfig") == 0;
-	const bool uses_default = call_has(call, "namespace") || changes_claim(call);
+	/* As in `kubectl delete --all`, all claims are only those of one namespace. */
+	const bool is_narrowed = is_new && changes_volumes(call) && !changes_claim(call);
+	const bool uses_default = call_has(call, "namespace") || changes_claim(call) || is_narrowed;
 	const char *ns;
 
 	if (call_is_given(call, "namespace") || call_has(call, "all-namespaces") ||
@@ -119,6 +125,10 @@ static struct err *adopt_context_namespace(struct line *l, struct call *call)
 	ns = masters_context_namespace(call);
 	if (ns[0] == '\0' || !((is_new && uses_default) || rights_exclude_default(call)))
 		return NULL;
+	if (is_narrowed)
+		progress("this is only for the context's namespace %s; '--cluster' in place of "
+			 "'--kubeconfig' means all",
+			 terminal_printable(call->a, ns));
 	line_add_option(l, "--namespace", "namespace", ns);
 	return call_bind(l, call->command, system_wall_ms(), call);
 }

@@ -10,10 +10,13 @@
 #define RULES_REVIEWS "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews"
 #define DISCOVERY     "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
-static bool is_cluster_scoped(const struct value *groups, const struct value *resource)
+/* Tripod's own kinds have no namespace, but commands choose them by that of their claim. */
+static bool is_beyond_namespaces(const struct value *groups, const struct value *resource)
 {
 	const struct schema *s = &schema_builtin;
 
+	if (value_list_has(groups, BYTES_STR("tripod.io")))
+		return false;
 	for (size_t i = 0; i < s->kind_count && value_count(groups) == 1; i++) {
 		const struct schema_kind *k = &s->kinds[i];
 
@@ -48,7 +51,7 @@ bool rights_exclude_default(const struct call *call)
 		return false;
 	VALUE_FOR(rule, value_path(&review, "status.resourceRules"))
 		VALUE_FOR(resource, value_get(rule, "resources"))
-			if (!is_cluster_scoped(value_get(rule, "apiGroups"), resource))
+			if (!is_beyond_namespaces(value_get(rule, "apiGroups"), resource))
 				return false;
 	return true;
 }

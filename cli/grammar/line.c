@@ -196,14 +196,33 @@ static struct err *find_command(struct line *l, const struct command **ret)
 	return NULL;
 }
 
+/* In kubectl, --cluster chooses within the file, so neither option may just replace the other. */
+static struct err *check_cluster_options(const struct line *l)
+{
+	bool has_kubeconfig = false, has_other = false;
+
+	for (size_t i = 0; i < l->option_count; i++) {
+		if (strcmp(l->options[i].typed, "--kubeconfig") == 0)
+			has_kubeconfig = true;
+		else if (strcmp(l->options[i].name ?: "", "cluster") == 0)
+			has_other = true;
+	}
+	if (has_kubeconfig && has_other)
+		return err_new(ERR_BAD_REQUEST,
+			       "options '--kubeconfig' and '--cluster' exclude each other; "
+			       "'--context' chooses within a kubeconfig");
+	return NULL;
+}
+
 struct err *line_command(struct line *l, const struct command **ret)
 {
 	TRY(find_command(l, ret));
 	/* kubectl's --kubeconfig means --cluster, unless the command has an option of that name. */
-	if (command_option(*ret, "cluster") != NULL && command_option(*ret, "kubeconfig") == NULL)
-		for (struct line_option *o; (o = line_option(l, "kubeconfig")) != NULL;)
-			o->name = "cluster";
-	return NULL;
+	if (command_option(*ret, "cluster") == NULL || command_option(*ret, "kubeconfig") != NULL)
+		return NULL;
+	for (struct line_option *o; (o = line_option(l, "kubeconfig")) != NULL;)
+		o->name = "cluster";
+	return check_cluster_options(l);
 }
 
 static const char *get_any_word(const void *data, size_t i)

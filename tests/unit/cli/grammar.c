@@ -94,6 +94,8 @@ TEST(grammar, present_forms)
 		{ "cluster export f --kubeconfig x", "cluster export: cluster=x f" },
 		{ "cluster import --kubeconfig x", "cluster import: kubeconfig=x" },
 		{ "import --kubeconfig x", "cluster import: kubeconfig=x" },
+		{ "undo a/b --cluster test --kubeconfig x", "!options '--kubeconfig' and" },
+		{ "status --kubeconfig x -c y", "!options '--kubeconfig' and" },
 		{ "init --kubeconfig x", "!unknown option '--kubeconfig'" },
 		{ "backup save --cluster x", "!FILE is required" },
 		{ "dashboard status", "!'status' is no subcommand" },
