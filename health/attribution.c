@@ -82,7 +82,8 @@ static const char *name_workload(const struct judge *j, const struct value *pod)
 
 void judge_attribute(const struct judge *j, struct finding *f)
 {
-	f->resource = find_resource(j, f);
+	if (f->resource[0] == '\0')
+		f->resource = find_resource(j, f);
 	if (strcmp(f->resource, "pods") == 0)
 		f->workload = name_workload(j, find_place(j, "pods", f->where));
 }

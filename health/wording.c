@@ -77,6 +77,10 @@ static struct bytes find_home(const char *list, const struct value *object)
 		return metadata_name_bytes(object);
 	if (strcmp(list, "persistentvolumes") == 0)
 		return value_bytes(value_path(object, "spec.claimRef.namespace"));
+	if (strcmp(list, "replicatedvolumes") == 0)
+		return cut_namespace(value_bytes(value_path(object, "status.claim")));
+	if (strcmp(list, "overdueBackups") == 0)
+		return cut_namespace(value_bytes(object));
 	return metadata_namespace_bytes(object);
 }
 
@@ -94,7 +98,7 @@ static void divide_objects(struct division *d, const char *list)
 static void divide_list(struct division *d, const char *member)
 {
 	VALUE_FOR(object, value_get(d->whole->facts, member)) {
-		struct value *part = value_get_key(&d->parts, metadata_namespace_bytes(object));
+		struct value *part = value_get_key(&d->parts, find_home(member, object));
 
 		if (part != NULL)
 			value_append(d->a, value_need_list(d->a, part, member), *object);
@@ -205,6 +209,7 @@ void judge_add_wordings(struct judge *j)
 	divide_objects(&d, "ServiceAccount");
 	divide_list(&d, "troubled");
 	divide_list(&d, "deletions");
+	divide_list(&d, "overdueBackups");
 	divide_probes(&d);
 	divide_secrets(&d, true);
 	judge_parts(&d, false);

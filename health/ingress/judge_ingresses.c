@@ -269,12 +269,12 @@ static void judge_tls(struct judge *j, const struct value *ingress, const struct
 	if (value_true(value_get(secret, "missing"))) {
 		if (is_left_to_acme(j, tls, are_rules_of_acme))
 			return;
-		state = arena_printf(
-			j->a, "does not exist%s, so clients get a self-signed certificate",
-			judge_mention_like(j, "Secret", metadata_namespace(j->a, ingress),
-					   judge_text(j, tls, "secretName")));
-		f.advice =
-			"create it in the namespace of the Ingress, or repair what should issue it";
+		state = arena_printf(j->a, "does not exist%s",
+				     judge_mention_like(j, "Secret",
+							metadata_namespace(j->a, ingress),
+							judge_text(j, tls, "secretName")));
+		f.advice = "create it in the namespace of the Ingress, or repair what should issue "
+			   "it; until then clients get a self-signed certificate";
 	} else if (cert == NULL || !value_true(value_get(secret, "hasKey"))) {
 		state = "lacks a certificate in tls.crt or a key in tls.key";
 		f.advice = "create it with 'kubectl create secret tls'";

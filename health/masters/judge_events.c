@@ -5,7 +5,7 @@
  * cause, so only a recent one counts.
  * [fields: unchecked]
  */
-#include "health/judge.h"
+#include "health/attribution.h"
 
 #define RECENT_MS   (INT64_C(10) * 60000)
 #define REPEATS_MIN 3
@@ -98,6 +98,21 @@ static const struct value *find_subject(const struct judge *j, const struct valu
 	return NULL;
 }
 
+/* "" if the object of the event is in no list that was read. */
+static const char *find_resource(const struct judge *j, const struct value *event)
+{
+	const struct value *about = value_get(event, "involvedObject");
+	const char *ns = judge_text(j, about, "namespace"), *name = judge_text(j, about, "name");
+
+	for (size_t i = 0; i < health_list_count; i++) {
+		const struct value *object = judge_find(j, health_lists[i].name, ns, name);
+
+		if (object != NULL && value_same_text(about, value_get(object, "metadata"), "uid"))
+			return health_list_resource(j->a, &health_lists[i]);
+	}
+	return "";
+}
+
 /* It has come back for a minute, is not overdue, and no condition of its object has changed since. */
 static bool is_lasting(const struct judge *j, const struct value *event)
 {
@@ -156,6 +171,6 @@ void judge_events(struct judge *j)
 		      arena_printf(j->a, "the %s has had the warning %s in the last ten minutes",
 				   kind, judge_text(j, event, "reason")),
 		      "unless that has passed, correct the object; see 'kubectl get events -A'",
-		      judge_text(j, event, "message"));
+		      judge_text(j, event, "message"), .resource = find_resource(j, event));
 	}
 }

@@ -508,5 +508,5 @@ void judge_volumes(struct judge *j)
 		judge_backup_check(j, check);
 	VALUE_FOR(claim, value_get(j->facts, "overdueBackups"))
 		JUDGE(j, VolumeBackupOld, WARNING, value_cstr(j->a, claim),
-		      "the claim has no recent backup", "see 'tripod volumes list -A'");
+		      "the claim has no recent backup", "see 'tripod volumes list'");
 }

@@ -90,7 +90,24 @@ TEST(health, readers_learn_only_what_they_may_read)
 	static const char claimed_log[] = LOGGED(CRASHES("other") CRASHES("shop"), "private");
 	static const char deleted[] = "deletions: [{resource: secrets, " META(
 		"shop", "s", "finalizers: [f], deletionTimestamp: '1970-01-01T00:00:00Z'") "}]";
+	static const char volume[] =
+		"overdueBackups: [shop/data, private/data], objects: {replicatedvolumes: "
+		"[{metadata: {name: v}, status: {claim: shop/data, phase: Unavailable}}], "
+		"persistentvolumeclaims: [{" META("shop", "data", "") "status: {phase: Bound}}]}";
+	static const char event[] =
+		"objects: {events: [{metadata: {namespace: shop}, type: Warning, reason: "
+		"PortInUse, lastTimestamp: '1970-01-01T00:59:00Z', involvedObject: {kind: Service, "
+		"namespace: shop, name: web, uid: shopweb}}], services: [" SERVICE("shop") "]}";
+	static const char tls[] =
+		"secrets: {shop/tls: {missing: true}}, objects: {Secret: [{metadata: {namespace: "
+		"private, name: tls}}], ingresses: [{" META(
+			"shop", "site",
+			"") "spec: {ingressClassName: tripod, tls: [{secretName: tls}]}}]}";
 	static const struct reader_case cases[] = {
+		{ volume, VIEW "persistentvolumeclaims ", "no node with a current copy" },
+		{ volume, VIEW "persistentvolumeclaims ", "no recent backup" },
+		{ event, VIEW, "the warning PortInUse", "services", "web" },
+		{ tls, EDIT, "shop/tls does not exist" },
 		{ near_miss, EDIT, "the Service web does not exist" },
 		{ rivals, EDIT, "fails the check IngressPartRefused" },
 		{ selector, VIEW, "matches no pod" },
