@@ -272,7 +272,7 @@ static struct err *read_scalar(struct reader *r, struct value *ret)
 		return decode_binary(r->arena, text, ret);
 	if (tag != NULL && !is_tag_of_word_or_number(tag)) {
 		/* In a configuration, a tag alone is rather a password that lacks its quotes. */
-		if (r->keeps_text && len == 0 && tag[0] == '!')
+		if (r->keeps_text && len == 0 && strcmp(tag, YAML_STR_TAG) != 0)
 			return plain_scalar(text, ret);
 		*ret = value_text(text);
 		return NULL;
