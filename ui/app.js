@@ -23,7 +23,7 @@ const menu = [
 		["Jobs", "batch/v1/jobs"], ["CronJobs", "batch/v1/cronjobs"]]],
 	["pod", "Pods", "#/list//v1/pods"],
 	["network", "Network", null, [["Services", "/v1/services"], ["Ingresses", "networking.k8s.io/v1/ingresses"],
-		["Gateways", "gateway.networking.k8s.io/v1/gateways"], ["HTTPRoutes", "gateway.networking.k8s.io/v1/httproutes"], ["GRPCRoutes", "gateway.networking.k8s.io/v1/grpcroutes"],
+		...["Gateways", "HTTPRoutes", "GRPCRoutes", "TLSRoutes", "TCPRoutes", "UDPRoutes"].map((title) => [title, `gateway.networking.k8s.io/v1/${title.toLowerCase()}`]),
 		["NetworkPolicies", "networking.k8s.io/v1/networkpolicies"]]],
 	["storage", "Storage", null, [["Claims", "/v1/persistentvolumeclaims"], ["Volumes", "/v1/persistentvolumes"], ["Classes", "storage.k8s.io/v1/storageclasses"]]],
 	["config", "Configuration", null, [["ConfigMaps", "/v1/configmaps"], ["Secrets", "/v1/secrets"], ["Namespaces", "/v1/namespaces"],
