@@ -84,17 +84,19 @@ static struct err *await_report(struct call *call, const struct request_target *
 				struct value *ret)
 {
 	const char *path = arena_printf(call->a, HEALTH_OBJECTS_PATH "?namespace=%s", ns);
+	const char *next = arena_printf(call->a, "%s&probe=true", path);
 	struct wait wait = { REPORT_WAIT_MS, REPORT_PAUSE_MS, "the master's examination" };
 
 	do {
 		struct err *e;
 
 		do
-			e = request_api(api, "GET", path, NULL, call->a, ret);
+			e = request_api(api, "GET", next, NULL, call->a, ret);
 		while (e != NULL && e->code == ERR_TOO_MANY_REQUESTS && wait_retry(&wait, e));
 		TRY(e);
 		if (value_true(value_get(ret, "isCurrent")))
 			return NULL;
+		next = path;
 	} while (wait_again(&wait));
 	if (value_get(ret, "findings") == NULL)
 		return err_new(ERR_TIMEOUT, "the master has not finished its examination");
@@ -134,6 +136,8 @@ static struct err *show_namespace(struct call *call, const char *ns)
 		return err_copy(e);
 	json_numbers(&report);
 	print_findings(call, report, value_list());
+	if (!call_wants_json(call))
+		progress("changes of the last two minutes may not show yet");
 	return NULL;
 }
 

@@ -38,6 +38,7 @@
 #define REPORT_SHARE  50               /* and for so many times as long as it has computed, */
 #define REPORT_USE_MS UINT64_C(60000)  /* up to this, since one namespace can make it costly. */
 #define REPORT_MAX_MS UINT64_C(600000) /* An older one is not shown. */
+#define PROBE_GAP_MS  UINT64_C(60000)  /* Before an examination that any user may ask for. */
 #define POLL_PAUSE_MS 10000            /* After that, the next request is of another dashboard. */
 #define SHOWN_MAX     200              /* Items of each list of a report. */
 #define NAMED_MAX     20               /* Places of each item. */
@@ -376,7 +377,8 @@ static void run_full(struct health_monitor *m, uint64_t ticket, bool is_for_pers
 }
 
 /* A browser asks every few seconds, so the lists are cut. `places` has the full length of `where`. */
-static struct value describe_findings(struct arena *a, const struct findings *found)
+static struct value describe_findings(struct arena *a, const struct findings *found,
+				      size_t named_max)
 {
 	struct value report = findings_report(a, found);
 
@@ -390,7 +392,7 @@ static struct value describe_findings(struct arena *a, const struct findings *fo
 				     *where = value_get(item, "where");
 			const int64_t places = where->len;
 
-			while (where->len > NAMED_MAX) {
+			while (where->len > named_max) {
 				value_remove_at(value_get(item, "resources"), where->len - 1);
 				value_remove_at(where, where->len - 1);
 			}
@@ -427,7 +429,7 @@ static void make_report(struct health_monitor *m, uint64_t full_ticket)
 	shown = found;
 	(void)add_last_full(m, &a, false, &found);
 	(void)add_last_full(m, &a, true, &shown);
-	report = describe_findings(&a, &shown);
+	report = describe_findings(&a, &shown, NAMED_MAX);
 	store_status_get(m->from.store, &st);
 	health_metric_write(&found, st.ready, &metrics);
 	round.cpu_us += system_thread_cpu_us(pthread_self()) - begun_us;
@@ -522,6 +524,14 @@ static void close_worker(struct worker *w)
 /* ---- demands ---- */
 
 /* With the lock. */
+static void request_full(struct health_monitor *m)
+{
+	if (m->full.requested == m->full.done)
+		m->full.requested++;
+	wake_worker(&m->full_worker);
+}
+
+/* With the lock. */
 static void want_full(struct health_monitor *m, uint64_t interval_ms)
 {
 	const uint64_t term = read_term(m);
@@ -529,9 +539,7 @@ static void want_full(struct health_monitor *m, uint64_t interval_ms)
 	if (term == 0 || !watch_is_due(&m->full.schedule, term, FULL_INTERVALS * interval_ms,
 				       system_monotonic_ms()))
 		return;
-	if (m->full.requested == m->full.done)
-		m->full.requested++;
-	wake_worker(&m->full_worker);
+	request_full(m);
 }
 
 /* With the lock. A full examination follows the probes, so that it does not keep their findings. */
@@ -626,7 +634,7 @@ static void write_report(struct health_monitor *m, enum health_document document
 
 /*
  * All users share one report. They can cause findings, after which an examination is soon due again,
- * so their requests start one only after a whole interval.
+ * so their requests start one only after a pause.
  */
 static bool write_for_reader(struct health_source *source, struct health_reader *r, struct buf *out)
 {
@@ -638,7 +646,9 @@ static bool write_for_reader(struct health_source *source, struct health_reader 
 	if (!reader_is_admitted(&a, r))
 		return false;
 	pthread_mutex_lock(&m->lock);
-	if (m->full.done == 0 || now_ms >= m->full.schedule.ended_ms + WATCH_INTERVAL_MS)
+	if (r->wants_probes && now_ms >= m->full.schedule.ended_ms + PROBE_GAP_MS)
+		request_full(m);
+	else if (m->full.done == 0 || now_ms >= m->full.schedule.ended_ms + WATCH_INTERVAL_MS)
 		want_full(m, WATCH_INTERVAL_MS);
 	want_report(m, now_ms);
 	if (m->report.json != NULL && now_ms < m->report.made_ms + REPORT_MAX_MS) {
@@ -646,7 +656,7 @@ static bool write_for_reader(struct health_source *source, struct health_reader 
 
 		if (read_term(m) == 0)
 			reader_note_gap(&a, &shown);
-		report = describe_findings(&a, &shown);
+		report = describe_findings(&a, &shown, READER_FINDINGS_MAX);
 		value_set(&a, &report, "judgedMs",
 			  value_int(system_wall_ms() - (int64_t)(now_ms - m->report.made_ms)));
 		value_set(&a, &report, "isCurrent",

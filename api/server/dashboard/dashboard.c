@@ -246,7 +246,7 @@ static void serve_object_findings(struct api_server *s, struct http_exchange *x,
 {
 	struct findings_request f = {
 		{ query_get(q, "namespace"), query_get(q, "resource"), query_get(q, "name"),
-		  .may = may_read },
+		  .wants_probes = strcmp(query_get(q, "probe"), "true") == 0, .may = may_read },
 		{ .server = s, .x = x, .loop = x->loop, .a = &x->arena, .at = ATTRIBUTES_NONE },
 		value_object(),
 	};

@@ -19,6 +19,7 @@ struct health_reader {
 	const char *ns;              /* "": all, or none. */
 	const char *resource, *name; /* Of one object; both "": all objects. */
 	bool is_administrator;
+	bool wants_probes; /* Asks for new ones, and will wait for them. */
 	/* In `ns`. Must not wait. */
 	bool (*may)(struct health_reader *r, const char *verb, const char *resource,
 		    const char *name);
