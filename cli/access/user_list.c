@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: `tripod user list` shows the RoleBindings of colleague.c. [fields: unchecked] */
+/* io: `tripod user list` shows the RoleBindings of colleague.c. */
 #include "api/machinery/metadata.h"
 #include "cli/access/account.h"
 #include "cli/client/find.h"

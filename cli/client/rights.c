@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: see rights.h. [fields: unchecked] */
+/* io: see rights.h. */
 #include "cli/client/rights.h"
 
 #include "api/machinery/metadata.h"
