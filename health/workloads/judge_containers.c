@@ -11,6 +11,8 @@
 #define MINUTE_MS      INT64_C(60000)
 #define RECENT_MS      (10 * MINUTE_MS)
 #define SHORT_RUN_MS   (60 * MINUTE_MS)
+#define STOP_SLACK_S   10
+#define START_ADVICE   "remove the cause that its node reports"
 #define QUOTED_LINES   3
 #define LINE_MAX_BYTES 190
 /* Nodes repeat the Event of a lasting failure at least every five minutes. */
@@ -328,13 +330,76 @@ static const struct value *find_fatal_event(const struct judge *j, const struct 
 	return event;
 }
 
-/* The field of such a probe, or NULL. A liveness probe runs only after a good start. */
+/* Seconds from the time at `path` to the end of the container's last run. */
+static int64_t measure_until_end(const struct judge *j, const struct value *c,
+				 const struct value *from, const char *path)
+{
+	return (judge_age_ms(j, from, path) - judge_age_ms(j, find_last_run(c), "finishedAt")) /
+	       1000;
+}
+
+static int64_t read_timing(const struct value *probe, const char *key)
+{
+	return min(max(judge_number(probe, key), 0), INT32_MAX);
+}
+
+/* Whether it has this probe, and its last run was long enough to reach failureThreshold. */
+static bool had_time_to_fail(const struct judge *j, const struct value *pod, const struct value *c,
+			     const char *field)
+{
+	const struct value *probe = value_get(find_spec(pod, c), field);
+	const int64_t needed_s =
+		read_timing(probe, "initialDelaySeconds") +
+		(read_timing(probe, "failureThreshold") - 1) * read_timing(probe, "periodSeconds");
+
+	/* Timestamps have whole seconds. */
+	return probe != NULL &&
+	       measure_until_end(j, c, find_last_run(c), "startedAt") + 1 >= needed_s;
+}
+
+/* The longest time from the first of a probe's failures to the end of the container, in seconds. */
+static int64_t estimate_stop(const struct value *pod, const struct value *probe)
+{
+	const int64_t turn_s =
+		max(read_timing(probe, "periodSeconds"), read_timing(probe, "timeoutSeconds"));
+	const int64_t grace_s = read_timing(probe, "terminationGracePeriodSeconds")
+					?: read_timing(pod, "spec.terminationGracePeriodSeconds");
+
+	return (read_timing(probe, "failureThreshold") + 1) * turn_s + grace_s + STOP_SLACK_S;
+}
+
+/* Probes also fail without consequence, as in most starts, so the time of the end must fit. */
+static bool is_probe_fatal(const struct judge *j, const struct value *pod, const struct value *c,
+			   const char *field)
+{
+	const struct value *probe = value_get(find_spec(pod, c), field);
+	const struct value *event = find_fatal_event(j, pod, c, field);
+	const int64_t stop_s = estimate_stop(pod, probe);
+
+	if (event == NULL || !had_time_to_fail(j, pod, c, field))
+		return false;
+	if (measure_until_end(j, c, find_last_run(c), "startedAt") <=
+	    read_timing(probe, "initialDelaySeconds") + stop_s)
+		return true;
+	return strcmp(field, "livenessProbe") == 0 &&
+	       measure_until_end(j, c, event, "lastTimestamp") <= stop_s;
+}
+
+static bool has_hook_failed(const struct judge *j, const struct value *pod, const struct value *c)
+{
+	const struct value *event = find_fatal_event(j, pod, c, "FailedPostStartHook");
+
+	return event != NULL && strcmp(judge_text(j, event, "lastTimestamp"),
+				       judge_text(j, find_last_run(c), "startedAt")) >= 0;
+}
+
+/* The field of the probe that has ended it, or NULL. A liveness probe runs only after a good start. */
 static const char *find_fatal_probe(const struct judge *j, const struct value *pod,
 				    const struct value *c)
 {
-	if (find_fatal_event(j, pod, c, "livenessProbe") != NULL)
+	if (is_probe_fatal(j, pod, c, "livenessProbe"))
 		return "livenessProbe";
-	return find_fatal_event(j, pod, c, "startupProbe") != NULL ? "startupProbe" : NULL;
+	return is_probe_fatal(j, pod, c, "startupProbe") ? "startupProbe" : NULL;
 }
 
 /* 0: the probe does not connect to the pod's address. */
@@ -408,8 +473,9 @@ static struct explanation explain_status(long long status)
 		  { "its command finishes, and the pod restarts it",
 		    "give it a command that stays in the foreground, or use a Job" } },
 		{ 132,
-		  { "the node's processor lacks an instruction",
-		    "use another image, or give the virtual machine the host's type of CPU" } },
+		  { "of an illegal instruction",
+		    "read its log; if the processor lacks a feature, use another image, or give "
+		    "the virtual machine the host's type of CPU" } },
 		{ 139, { "of a segmentation fault", "try another version of the image" } },
 	};
 
@@ -433,8 +499,13 @@ struct explanation judge_explain_exit(const struct judge *j, const struct value 
 		return explain_memory(j, find_spec(pod, c));
 	if (value_is(value_get(run, "reason"), "StartError"))
 		return explain_start(j, pod, c);
-	if (seems_stopped && find_fatal_event(j, pod, c, "FailedPostStartHook") != NULL)
+	if (seems_stopped && has_hook_failed(j, pod, c))
 		return judge_explain_cause(CAUSE(PostStartFailed));
+	/* Nodes drop frequent Events, so a probe may have ended it all the same. */
+	if (probe == NULL && status == 0 &&
+	    (had_time_to_fail(j, pod, c, "livenessProbe") ||
+	     had_time_to_fail(j, pod, c, "startupProbe")))
+		return UNEXPLAINED;
 	if (probe == NULL || !seems_stopped)
 		return explain_status(status);
 	*ret_detail = judge_text(j, judge_container_event(j, pod, c, probe), "message");
@@ -481,6 +552,8 @@ static void report_crash(struct judge *j, const struct value *pod, const struct 
 	const bool is_once =
 		judge_number(c, "restartCount") == 1 && value_path(c, "state.running") != NULL;
 
+	if (value_is(value_get(find_last_run(c), "reason"), "StartError"))
+		f.advice = START_ADVICE; /* It has no log. */
 	f.text =
 		arena_printf(j->a, "the container %s %s with status %lld", judge_text(j, c, "name"),
 			     is_once ? "has ended once" : "ends again and again",
@@ -494,8 +567,7 @@ bool judge_container(struct judge *j, const struct value *pod, const struct valu
 		   *message = judge_text(j, c, "state.waiting.message");
 	const struct finding unstarted = { CHECK_PodNotStarted,
 					   .text = "a container cannot be started",
-					   .advice = "remove the cause that its node reports",
-					   .detail = message };
+					   .advice = START_ADVICE, .detail = message };
 
 	if (strstr(reason, "Image") != NULL)
 		report_pull(j, pod, c);

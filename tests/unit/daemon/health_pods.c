@@ -93,10 +93,14 @@ TEST(health, explains_starts_and_evictions_by_their_causes)
 	health_cases_check(cases, ARRAY_SIZE(cases));
 }
 
-#define ENDED(code)                                                                                \
+#define ENDED(start, end, code)                                                                    \
 	STATUS("state: {waiting: {reason: CrashLoopBackOff}}, lastState: {terminated: "            \
-	       "{finishedAt: '1970-01-01T00:59:00Z', exitCode: " code "}}")
-#define EXITS(code, events) POD("livenessProbe: {tcpSocket: {port: 81}}", ENDED(code), events, "")
+	       "{startedAt: '1970-01-01T00:" start "Z', finishedAt: '1970-01-01T00:" end           \
+	       "Z', exitCode: " code "}}")
+#define AT_81 "{tcpSocket: {port: 81}, periodSeconds: 10, failureThreshold: 3}"
+#define RAN(start, end, code, events)                                                              \
+	POD("livenessProbe: " AT_81 ", startupProbe: " AT_81, ENDED(start, end, code), events, "")
+#define EXITS(code, events) RAN("54:30", "55:00", code, events)
 #define PROBE(kind, cause)  EVENT("Unhealthy", cause, kind " probe failed: ")
 #define NOT_READY           ", conditions: [{type: Ready, status: 'False', lastTransitionTime: " OLD "}]"
 #define UNREADY(host)                                                                              \
@@ -125,6 +129,29 @@ TEST(health, explains_probes_and_only_quotes_logs)
 		{ UNREADY("") LISTENS("127.0.0.1"), FOUND, "only on localhost" },
 		{ UNREADY("host: 127.0.0.1") LISTENS("127.0.0.1"), FOUND, "probe's port\"" },
 		{ UNREADY("") LOG, FOUND, "its log ends: no such host" },
+	};
+
+	health_cases_check(cases, ARRAY_SIZE(cases));
+}
+
+TEST(health, blames_a_probe_or_hook_only_if_the_times_fit)
+{
+	static const struct health_case cases[] = {
+		{ RAN("55:00", "55:05", "0", PROBE("Startup", "ProbeRefused")), FOUND,
+		  "command finishes" },
+		{ RAN("55:00", "59:00", "137", PROBE("Startup", "ProbeRefused")), FOUND,
+		  "status 137\"" },
+		{ RAN("40:00", "59:00", "137", PROBE("Liveness", NO_CAUSE)), FOUND,
+		  "status 137\"" },
+		{ RAN("40:00", "55:10", "137", PROBE("Liveness", NO_CAUSE)), FOUND,
+		  "liveness probe fails" },
+		{ RAN("58:30", "59:00", "137", PROBE("Liveness", NO_CAUSE)), FOUND,
+		  "liveness probe fails" },
+		{ RAN("56:00", "59:00", "137", EVENT("FailedPostStartHook", NO_CAUSE, "")), FOUND,
+		  "status 137\"" },
+		{ EXITS("0", ""), FOUND, "status 0\"" },
+		{ EXITS("128, reason: StartError", ""), FOUND, "that its node reports" },
+		{ EXITS("132", ""), FOUND, "of an illegal instruction\"" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));
