@@ -312,6 +312,9 @@ void events_emit_because(struct events *e, const struct event_about *about, cons
 	if (cause != NULL)
 		counted.field_path =
 			arena_printf(a, "%s\n%s", about->field_path ?: "", cause->name);
+	/* Nor may a container's routine Events suppress the warning that outdates a cause. */
+	else if (strcmp(type, EVENT_WARNING) == 0 && (about->field_path ?: "")[0] != '\0')
+		counted.field_path = arena_printf(a, "%s\n\n%s", about->field_path, reason);
 	correlate_step(&e->correlate, a, &counted, type, reason, message, wall_ms, name, &is);
 	if (is.skip)
 		return;

@@ -228,6 +228,23 @@ TEST(events, of_different_causes_are_not_combined)
 	deinit_bench(&w);
 }
 
+TEST(events, of_a_container_suppress_no_warning_with_another_reason)
+{
+	struct event_about container = pod;
+	struct world w;
+
+	container.field_path = "spec.containers{c}";
+	init_bench(&w);
+	for (int i = 0; i < 30; i++) {
+		events_emit(w.events, &container, EVENT_NORMAL, "Pulled", "m");
+		events_emit(w.events, &container, EVENT_WARNING, "BackOff", "m");
+	}
+	events_emit(w.events, &container, EVENT_WARNING, "Failed", "m");
+	fake_client_run(&w.client, 60000);
+	CHECK_INT(fake_client_count(&w.client, "events"), 3);
+	deinit_bench(&w);
+}
+
 TEST(events, expired_events_are_created_again)
 {
 	struct world w;
