@@ -191,6 +191,11 @@ TEST(cri, names_in_the_messages_of_runtimes_change_no_cause)
 		  "RegistryProxyFailed" },
 		{ "x509: certificate signed by unknown authority", "RegistryUntrusted" },
 		{ "not found", "ImageNotFound" },
+		{ "dial tcp 10.0.0.1:443: i/o timeout", "RegistryUnreachable" },
+		{ "dial tcp: lookup r.test: i/o timeout", "RegistryUnresolved" },
+		{ "no image found in image index for architecture arm64", "ImageWrongPlatform" },
+		{ "toomanyrequests: You have reached your limit", "RegistryRateLimited" },
+		{ "requested access to the resource is denied", "RegistryWantsLogin" },
 		{ "EOF", "" },
 	};
 	static const char *const starts[][2] = {
@@ -213,6 +218,21 @@ TEST(cri, names_in_the_messages_of_runtimes_change_no_cause)
 			CHECK_STR(cause_name(runtime_start_cause(text)), starts[i][1]);
 		}
 	}
+}
+
+TEST(cri, crun_and_crio_have_words_of_their_own)
+{
+	static const char *const starts[][2] = {
+		{ "executable file `/a` not found: No such file or directory", "CommandMissing" },
+		{ "open executable: Permission denied", "CommandNotExecutable" },
+		{ "the path `/a` exists but it is not executable: Operation not permitted",
+		  "CommandNotExecutable" },
+		{ "failed to find runtime handler a from runtime list map[]",
+		  "RuntimeHandlerMissing" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(starts); i++)
+		CHECK_STR(cause_name(runtime_start_cause(starts[i][0])), starts[i][1]);
 }
 
 TEST(cri, a_log_outlives_its_container_in_docker)
