@@ -180,6 +180,7 @@ static void set_running(struct container_start *s)
 static void on_slow_hook(struct loop_timer *timer)
 {
 	struct container_start *s = container_of(timer, struct container_start, slow_hook);
+	POD_WORK(s->c->worker);
 
 	if (pod_worker_closing(worker_of(s)))
 		return;
