@@ -2,7 +2,17 @@
 /*
  * step: what the controller remembers and reports. The status is one ConfigMap with a record for each
  * name, which health/ingress/judge_acme.c reads too. No object of a team has any of it, so to delete
- * and create such objects shortens no wait. [fields: unchecked]
+ * and create such objects shortens no wait.
+ *
+ * status.json has these members, with times in Unix seconds:
+ *
+ *   status   names: {NAME: record}, refused: {"KIND NAMESPACE/NAME": reason}, bucketS, invalid
+ *            namespaces: {NAME: uid}                 which namespaces the setting means
+ *   record   used, beginsS, endsS                    of its certificate
+ *            firstS, charged                         when and for which namespace it was new
+ *            order, settings, lastS, attempts        of its last order: uid, revision of the setting
+ *            error, node, retryAfterS                of a failure
+ * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
 #include "base/array.h"

@@ -4,6 +4,21 @@
  *
  * The choice is among the certificates that exist, whatever is being ordered. A host leaves its Secret of
  * the table only when the next one has it. The settings own the table, so that it ends with them.
+ *
+ * The entry `acme` of these Secrets is a JSON object, which agent/network/ingress/acme.c reads:
+ *
+ *   Secret                  member          meaning
+ *   tripod-acme-table       challenges      the hosts with a running order by HTTP-01
+ *                           thumbprint      of the account's key, for the answers
+ *                           domains         name and namespaces of each domain
+ *                           readyListeners  ids of listeners that no longer need their own certificates
+ *   tripod-acme-table.NAME  hosts           the hosts that use this Secret's tls.crt and tls.key
+ *                           namespaces      the namespace of each, which only the controller reads
+ *                           ingressHosts    those of them for which Ingresses may use it
+ *                           redirects       those of them that are redirected to HTTPS
+ *
+ * In the table of Gateways, a listener's member `acme` is for earlier agents. It is true only if the
+ * listener may use every name that it matches.
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"

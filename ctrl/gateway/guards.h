@@ -1,7 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Converts Traefik's Middlewares and the filter ExternalAuth to the steps that the proxy executes, for an
- * Ingress or for a rule of a route. docs/internals/guards.md lists the steps. Pure.
+ * Ingress or for a rule of a route (docs/internals/guards.md). Pure.
+ *
+ * A step is NAME,FIRST,SECOND with percent-encoded arguments. Blanks separate steps.
+ *
+ *   step                 arguments                   effect
+ *   with                 name, value                 a parameter of the next step
+ *   allow                ranges, status              refuses other addresses
+ *   rate                 name of the bucket          counts the request, or answers 429
+ *   password             Secret of the table, realm  asks edge/logins
+ *   server               host, port                  finds the address for the next question
+ *   forward_auth         origin, target              asks as Traefik does
+ *   external_auth        prefix                      asks as Gateway API specifies
+ *   set, response_set    header, value               an empty value removes the header
+ *   secure_response_set  header, value               only with TLS, or if a secure_if has matched
+ *   secure_if            header, value               compares a header of the request
+ *   hosts                hosts, headers              refuses other hosts
+ *   cors                                             adds headers, and answers a preflight
+ *   redirect             scheme, port                unless the request has both
+ *   redirect_like        expression, replacement     if that changes the URL
+ *   prefix, strip        prefix                      strip removes the first that matches
+ *   admit                                            the last step
  */
 #ifndef CTRL_GATEWAY_GUARDS_H
 #define CTRL_GATEWAY_GUARDS_H

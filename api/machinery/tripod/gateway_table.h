@@ -1,8 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The table in which the controller of Gateways tells agents what to serve, with all references resolved and
- * permitted. docs/internals/gateways.md describes its records. The controller checks them to write
+ * permitted (docs/internals/gateways.md). The controller checks its records to write
  * conditions, and agents check them again before they use them. Pure.
+ *
+ *   name after tripod-gateway-  entries           content
+ *   ports-UID                   gateway           the record of one Gateway
+ *   routes-0 to routes-31       routes            one record in each line, placed by the route's uid
+ *   identity-UID                tls.crt, tls.key  a copy from the Secret with this uid
+ *   ca-UID                      ca.crt            a copy from the ConfigMap or Secret with this uid
+ *
+ * Records are JSON with these members, where SECRET is a name in the table:
+ *
+ *   Gateway   name, identity: SECRET, ports: [port]
+ *   port      port, proxyPort, clients: [SECRET], anyClient, shared, sources: [CIDR],
+ *             owners: {HOST: {namespace, created, exclusive}}, listeners: [listener]
+ *   listener  id, host, protocol: http | https | tls | passthrough | tcp, certificates: [SECRET],
+ *             acmeNamespace, acme, redirect
+ *   route     name, created, grpc, listeners: [{id, hosts}], rules: [rule]
+ *   rule      matches, filters, timeout (ms), backends: [backend], guarded, session
+ *   guarded   steps, filters, backends: [backend]
+ *   session   name, lifetime (s), permanent
+ *   backend   weight, namespace, name, port, h2, filters, tls: {hostname, system, authorities: [SECRET]}
+ *
+ * Matches and filters have the form of HTTPRoute, also for other kinds. A gRPC method without a
+ * service is the match's `suffix`. An invalid backend has no `name`.
  */
 #ifndef API_MACHINERY_TRIPOD_GATEWAY_TABLE_H
 #define API_MACHINERY_TRIPOD_GATEWAY_TABLE_H
