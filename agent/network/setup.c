@@ -35,8 +35,8 @@ static void part_free(struct part *p)
 
 void setup_deinit(struct setup *s)
 {
-	while (!list_empty(&s->missing))
-		part_free(container_of(list_first(&s->missing), struct part, link));
+	LIST_FOR_SAFE(link, &s->missing)
+		part_free(container_of(link, struct part, link));
 }
 
 static struct part *find_part(const struct setup *s, const char *name)

@@ -4,10 +4,10 @@
 
 #include <strings.h>
 
-static bool matches(const char *pattern, const char *text)
+/* Overwrites the asterisks of `pattern`. */
+static bool matches(char *pattern, const char *text)
 {
-	scoped_free char *copy = mem_strdup(pattern);
-	char *rest = copy;
+	char *rest = pattern;
 	const char *part = strsep(&rest, "*");
 
 	if (rest == NULL)
@@ -27,8 +27,13 @@ static bool matches(const char *pattern, const char *text)
 
 const struct cause *cause_match(const struct cause_pattern *rows, const char *text)
 {
-	for (; rows->pattern != NULL; rows++)
-		if (matches(rows->pattern, text))
+	for (; rows->pattern != NULL; rows++) {
+		char *pattern = mem_strdup(rows->pattern);
+		const bool is_match = matches(pattern, text);
+
+		free(pattern);
+		if (is_match)
 			return rows->cause;
+	}
 	return NULL;
 }
