@@ -542,6 +542,7 @@ static void start_one(struct caller *c)
 	grpc_client_half_close(call);
 	to_start -= 1;
 	c->under_way += 1;
+	loop_timer_start(&c->limit, 30000); /* A slow machine passes as long as calls end. */
 }
 
 static void on_loop_done(struct grpc_client_call *call, int status, const struct err *e)
