@@ -31,7 +31,7 @@ void order_keys_save(const char *path, const struct config_agent *running)
 	e = file_replace(name_copy(&a, path), BYTES_STR(arena_json_text(&a, &running->values)),
 			 0600);
 	if (e != NULL)
-		log_warn("cannot pass the configuration to the worker of an order", LOG_ERR(e));
+		log_warn("cannot pass the configuration to a step of a rollout", LOG_ERR(e));
 }
 
 struct err *order_keys_load(const char *path, struct config_agent *ret)

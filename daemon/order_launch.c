@@ -105,7 +105,7 @@ void order_launch(void)
 	scoped_err struct err *e = start_worker();
 
 	if (e != NULL)
-		log_error("cannot start the worker for an order", LOG_ERR(e));
+		log_error("cannot start a step of a rollout", LOG_ERR(e));
 }
 
 void order_launch_for(uint64_t id)

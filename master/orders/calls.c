@@ -17,7 +17,7 @@
 
 /* ---- the store ---- */
 
-static struct err changed = ERR_STATIC(ERR_CONFLICT, "the orders have changed meanwhile");
+static struct err changed = ERR_STATIC(ERR_CONFLICT, "the rollout has changed meanwhile");
 
 struct store_wait {
 	struct store_write write;
@@ -118,7 +118,7 @@ static struct err *answer_report(struct orders_keeper *k, struct orders_call *c)
 		orders_find_open(orders, c->machine ?: k->name, c->machine == NULL || c->member);
 
 	if (o == NULL || (report->id != 0 && report->id != o->id))
-		return err_new(ERR_NOT_FOUND, "there is no such order for this machine");
+		return err_new(ERR_NOT_FOUND, "there is no such step for this machine");
 	if (report->id != 0 && order_take_report(o, report->state, message, progress)) {
 		change.message = &orders->base;
 		TRY(orders_write(k, &change, 1));

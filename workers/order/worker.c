@@ -184,7 +184,7 @@ static void run_action(struct order_worker *w)
 	scoped_err struct err *e = call_action(w);
 
 	if (e != NULL) {
-		log_error("an order has failed", LOG_ERR(e));
+		log_error("a step of a rollout has failed", LOG_ERR(e));
 		o->state = TRIPOD__V1__ORDER__STATE__FAILED;
 		/* An upgrade passes over such a node, as over one that takes no orders. */
 		if (e->cause == CAUSE(ConfigurationInvalid) && !w->member &&
@@ -266,7 +266,7 @@ int order_worker_main(char **args)
 	       w.order->action != TRIPOD__V1__ORDER__ACTION__INSTALL)
 		request_pause(PAUSE_MS);
 	if (e != NULL && e->code != ERR_NOT_FOUND)
-		log_warn("cannot reach the masters about an order", LOG_ERR(e));
+		log_warn("cannot reach the masters during a rollout", LOG_ERR(e));
 	order_keys_remove(w.config);
 	unlink(lock);
 	return 0;

@@ -42,7 +42,7 @@ static struct err *check_caller(struct pending_call *p)
 	const char *node;
 
 	if (p->server->config.orders == NULL)
-		return err_new(ERR_UNIMPLEMENTED, "this server gives no orders");
+		return err_new(ERR_UNIMPLEMENTED, "this server runs no rollouts");
 	TRY(api_authenticate(&r));
 	p->user = r.user;
 	p->c.user = arena_strdup(&p->c.arena, r.user.name);
@@ -57,7 +57,7 @@ static struct err *check_caller(struct pending_call *p)
 			       r.user.name);
 	p->c.machine = arena_strdup(&p->c.arena, node);
 	if (orders_open_id(p->server->config.store, node, false) == 0)
-		return err_new(ERR_NOT_FOUND, "there is no order for this machine");
+		return err_new(ERR_NOT_FOUND, "no rollout has a step for this machine");
 	return NULL;
 }
 
