@@ -109,7 +109,7 @@ static const char once_filter[] = "\t.if feature(LUA)\n"
 				  "\thttp-after-response set-var(txn.answered) bool(true)\n";
 
 /*
- * A pod may close an idle connection just when a request arrives, which nobody may then repeat. The header spares
+ * A pod may close an idle connection just when a request arrives that is unsafe to repeat. The header spares
  * the pod a reset after its response. But a pod that refuses a large body would then close without reading it, and
  * its response would be lost. Upgrades have the header already, and NTLM authenticates a connection.
  */
