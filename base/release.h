@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The files that come with the program in a release archive (docs/internals/archive.md). A program that was
+ * The files that come with the program in a release archive (docs/internals/dist/archive.md). A program that was
  * installed in another way has none, and uses those of the system.
  */
 #ifndef BASE_RELEASE_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns facts into findings; docs/internals/doctor.md describes the facts. Pure. */
+/* Turns facts into findings; docs/internals/master/doctor.md describes the facts. Pure. */
 #ifndef HEALTH_HEALTH_H
 #define HEALTH_HEALTH_H
 

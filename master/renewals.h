@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The writes of Kubernetes that an idle store keeps in memory (docs/internals/idle.md). Pure. */
+/* The writes of Kubernetes that an idle store keeps in memory (docs/internals/store/idle.md). Pure. */
 #ifndef MASTER_RENEWALS_H
 #define MASTER_RENEWALS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opens the store of a master or witness, which may be damaged (docs/internals/damage.md). */
+/* Opens the store of a master or witness, which may be damaged (docs/internals/store/damage.md). */
 #ifndef MASTER_STORE_START_H
 #define MASTER_STORE_START_H
 

@@ -5,7 +5,7 @@
  *
  * Every master has the addresses on lo, so that it accepts connections to them, but its kernel does not
  * answer ARP or neighbour discovery for them. The master that holds them answers from a thread, so they
- * are released when the process ends (docs/internals/master.md). A takeover is announced with
+ * are released when the process ends (docs/internals/master/master.md). A takeover is announced with
  * gratuitous ARP (RFC 5227 section 3) and unsolicited advertisements (RFC 4861, 7.2.6).
  */
 #ifndef MASTER_VIP_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The release of Kubernetes that Tripod implements and reports; see docs/internals/kubernetes-release.md. */
+/* The release of Kubernetes that Tripod implements and reports; see docs/internals/dist/kubernetes-release.md. */
 #ifndef PROTO_KUBERNETES_VERSION_H
 #define PROTO_KUBERNETES_VERSION_H
 

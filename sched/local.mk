@@ -102,7 +102,7 @@ tests_unit_sched_check_sched_claims_SOURCES = tests/lib/fake_client.c tests/lib/
 tests_unit_sched_check_sched_claims_LDADD = $(tests_unit_sched_check_sched_LDADD)
 $(tests_unit_sched_check_sched_claims_OBJECTS): proto/out/k8s.stamp
 
-# The scheduler alone, in memory, and that of three masters (docs/internals/measurements.md), as root.
+# The scheduler alone, in memory, and that of three masters (docs/internals/tests/measurements.md), as root.
 EXTRA_PROGRAMS += tests/bench/sched-bench
 tests_bench_sched_bench_SOURCES = tests/bench/sched_bench.c tests/unit/sched/fake_api.c tests/unit/sched/fake_api.h
 tests_bench_sched_bench_LDADD = sched/libsched.a api/client/libclient.a api/machinery/libmachinery.a $(MACHINERY_LIBS) -lm

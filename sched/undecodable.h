@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The objects of one kind that cannot be decoded. They are not in the cache, so decisions that would
- * be wrong without them ask here (docs/internals/crashes.md). Zeroed = none.
+ * be wrong without them ask here (docs/internals/base/crashes.md). Zeroed = none.
  */
 #ifndef SCHED_UNDECODABLE_H
 #define SCHED_UNDECODABLE_H

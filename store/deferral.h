@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The Raft log makes a write durable, so the database may get its row minutes later, in one
- * transaction with many others (docs/internals/store.md).
+ * transaction with many others (docs/internals/store/store.md).
  */
 #ifndef STORE_DEFERRAL_H
 #define STORE_DEFERRAL_H

@@ -100,7 +100,7 @@ struct store_config {
 	/* While that CA is replaced, its certificate by the one before. The file may be missing; NULL = none. */
 	const char *peer_ca_cross;
 	/*
-	 * This member votes and stores the log, but applies no keys (docs/internals/witness.md). Of
+	 * This member votes and stores the log, but applies no keys (docs/internals/store/witness.md). Of
 	 * the requests below it supports only writes of MemberInfo. In place of the CA's key it has
 	 * these files, and the leader renews the certificate and peer_ca_cert.
 	 */
@@ -329,7 +329,7 @@ void store_watch_close(struct store_watch *w); /* No callback afterwards. */
 
 /*
  * Changes with their origins and previous values, on disk and independent of compaction
- * (docs/internals/timeline.md). A struct timeline is one consistent view of them. Its functions
+ * (docs/internals/store/timeline.md). A struct timeline is one consistent view of them. Its functions
  * block, and are called by the work() of a store_timeline_read.
  */
 struct timeline;

@@ -241,22 +241,22 @@ tests_e2e_etcdcheck_SOURCES = \
 tests_e2e_etcdcheck_LDADD = $(etcd_client_libs)
 $(tests_e2e_etcdcheck_OBJECTS): | $(pb_c_h)
 
-# The store beside etcd 3.5 (docs/internals/measurements.md), as root. BENCH_STORE_FLAGS: see tests/bench/bench-store --help.
+# The store beside etcd 3.5 (docs/internals/tests/measurements.md), as root. BENCH_STORE_FLAGS: see tests/bench/bench-store --help.
 bench-store: tripod tests/bench/etcdload
 	$(top_srcdir)/tests/bench/bench-store --build $(abs_top_builddir) $(BENCH_STORE_FLAGS)
 .PHONY: bench-store
 
-# The start of `tripod dev` beside kube-apiserver with etcd (docs/internals/measurements.md).
+# The start of `tripod dev` beside kube-apiserver with etcd (docs/internals/tests/measurements.md).
 bench-dev: tripod
 	$(top_srcdir)/tests/bench/bench-dev --build $(abs_top_builddir) $(BENCH_DEV_FLAGS)
 .PHONY: bench-dev
 
-# A cluster at rest beside kube-apiserver with etcd (docs/internals/measurements.md), as root.
+# A cluster at rest beside kube-apiserver with etcd (docs/internals/tests/measurements.md), as root.
 bench-idle: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-idle --build $(abs_top_builddir) $(BENCH_IDLE_FLAGS)
 .PHONY: bench-idle
 
-# The memory of a witness, and writes with a distant one (docs/internals/measurements.md), as root.
+# The memory of a witness, and writes with a distant one (docs/internals/tests/measurements.md), as root.
 bench-witness: tripod tests/bench/etcdload
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-witness
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-witness-distant
@@ -277,43 +277,43 @@ bench-api: tripod tests/bench/watchload tests/bench/client_certificate.so
 	$(top_srcdir)/tests/bench/bench-api --build $(abs_top_builddir) $(BENCH_API_FLAGS)
 .PHONY: bench-api
 
-# Instructions that the API needs for a request (docs/internals/measurements.md), as root. BENCH_INSTRUCTIONS_FLAGS: see tests/bench/bench-instructions --help.
+# Instructions that the API needs for a request (docs/internals/tests/measurements.md), as root. BENCH_INSTRUCTIONS_FLAGS: see tests/bench/bench-instructions --help.
 bench-instructions: tripod
 	$(top_srcdir)/tests/bench/bench-instructions --build $(abs_top_builddir) $(BENCH_INSTRUCTIONS_FLAGS)
 .PHONY: bench-instructions
 
-# Hundreds of custom resource definitions, with kube-apiserver after them (docs/internals/measurements.md), as root. BENCH_CRD_FLAGS: see tests/bench/bench-crd
+# Hundreds of custom resource definitions, with kube-apiserver after them (docs/internals/tests/measurements.md), as root. BENCH_CRD_FLAGS: see tests/bench/bench-crd
 # --help.
 EXTRA_DIST += tests/bench/bench-crd
 bench-crd: tripod
 	$(top_srcdir)/tests/bench/bench-crd --build $(abs_top_builddir) $(BENCH_CRD_FLAGS)
 .PHONY: bench-crd
 
-# What grows with the number of objects, watchers and nodes (docs/internals/measurements.md), as root. BENCH_SCALE_FLAGS: see tests/bench/bench-scale --help.
+# What grows with the number of objects, watchers and nodes (docs/internals/tests/measurements.md), as root. BENCH_SCALE_FLAGS: see tests/bench/bench-scale --help.
 EXTRA_DIST += tests/bench/bench-scale
 bench-scale: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-scale --build $(abs_top_builddir) $(BENCH_SCALE_FLAGS)
 .PHONY: bench-scale
 
-# Thousands of nodes (docs/internals/measurements.md), as root. BENCH_NODES_FLAGS: see tests/bench/bench-nodes --help.
+# Thousands of nodes (docs/internals/tests/measurements.md), as root. BENCH_NODES_FLAGS: see tests/bench/bench-nodes --help.
 EXTRA_DIST += tests/bench/bench-nodes tests/bench/cluster.py
 bench-nodes: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-nodes --build $(abs_top_builddir) $(BENCH_NODES_FLAGS)
 .PHONY: bench-nodes
 
-# Many HorizontalPodAutoscalers (docs/internals/measurements.md), as root. BENCH_AUTOSCALING_FLAGS: see tests/bench/bench-autoscaling --help.
+# Many HorizontalPodAutoscalers (docs/internals/tests/measurements.md), as root. BENCH_AUTOSCALING_FLAGS: see tests/bench/bench-autoscaling --help.
 EXTRA_DIST += tests/bench/bench-autoscaling
 bench-autoscaling: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-autoscaling --build $(abs_top_builddir) $(BENCH_AUTOSCALING_FLAGS)
 .PHONY: bench-autoscaling
 
-# What users notice when machines fail (docs/internals/measurements.md), as root. BENCH_FAILOVER_FLAGS: see tests/bench/bench-failover --help.
+# What users notice when machines fail (docs/internals/tests/measurements.md), as root. BENCH_FAILOVER_FLAGS: see tests/bench/bench-failover --help.
 EXTRA_DIST += tests/bench/bench-failover
 bench-failover: all
 	$(top_srcdir)/tests/bench/bench-failover --build $(abs_top_builddir) $(BENCH_FAILOVER_FLAGS)
 .PHONY: bench-failover
 
-# What finding them costs at rest (docs/internals/measurements.md), as root. BENCH_PROBES_FLAGS: see tests/bench/bench-probes --help.
+# What finding them costs at rest (docs/internals/tests/measurements.md), as root. BENCH_PROBES_FLAGS: see tests/bench/bench-probes --help.
 EXTRA_DIST += tests/bench/bench-probes
 bench-probes: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-probes --build $(abs_top_builddir) $(BENCH_PROBES_FLAGS)
@@ -325,14 +325,14 @@ bench-streams: tripod tripod-pause
 	$(top_srcdir)/tests/lib/isolate $(top_srcdir)/tests/bench/bench-streams --build $(abs_top_builddir) $(BENCH_STREAMS_FLAGS)
 .PHONY: bench-streams
 
-# Gaps in writes through the virtual IP while masters restart (docs/internals/measurements.md), as root. BENCH_RESTART_FLAGS: see tests/bench/bench-restart --help.
+# Gaps in writes through the virtual IP while masters restart (docs/internals/tests/measurements.md), as root. BENCH_RESTART_FLAGS: see tests/bench/bench-restart --help.
 bench-restart: tripod
 	$(top_srcdir)/tests/bench/bench-restart --build $(abs_top_builddir) $(BENCH_RESTART_FLAGS)
 .PHONY: bench-restart
 
 include tests/fuzz/local.mk
 
-# New connections through Services beside kube-proxy, and load balancers whose node dies (docs/internals/measurements.md), as root. BENCH_SERVICES_FLAGS: see
+# New connections through Services beside kube-proxy, and load balancers whose node dies (docs/internals/tests/measurements.md), as root. BENCH_SERVICES_FLAGS: see
 # tests/bench/bench-services --help.
 EXTRA_PROGRAMS += tests/bench/connload
 tests_bench_connload_SOURCES = tests/bench/connload.c
@@ -348,7 +348,7 @@ bench-pods: all
 	$(top_srcdir)/tests/bench/bench-pods --build $(abs_top_builddir) $(BENCH_PODS_FLAGS)
 .PHONY: bench-pods
 
-# A pull beside containerd (docs/internals/measurements.md), as root.
+# A pull beside containerd (docs/internals/tests/measurements.md), as root.
 EXTRA_DIST += tests/bench/bench-pull
 bench-pull: all
 	$(top_srcdir)/tests/bench/bench-pull --build $(abs_top_builddir) $(BENCH_PULL_FLAGS)

@@ -1,4 +1,4 @@
-# Needs the secret RELEASE_KEY; see docs/internals/releasing.md.
+# Needs the secret RELEASE_KEY; see docs/internals/dist/releasing.md.
 name: Release
 
 on:

@@ -2,7 +2,7 @@
 /*
  * A standby supervises one process on the path of requests from the end of an agent until the next one
  * knows the cluster. This is the agent's side: it saves state and sockets for its own standby, and gets
- * the sockets of the previous agent's. See docs/internals/standby.md. One loop's thread.
+ * the sockets of the previous agent's. See docs/internals/agent/standby.md. One loop's thread.
  */
 #ifndef AGENT_EDGE_STANDBY_H
 #define AGENT_EDGE_STANDBY_H

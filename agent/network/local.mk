@@ -168,7 +168,7 @@ tests_unit_agent_check_network_LDADD = tests/lib/libtest.a agent/network/libnetw
 	proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)
 $(tests_unit_agent_check_network_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
-# The proxy's rules in the kernel, timed (docs/internals/measurements.md); as root, in a namespace of its own.
+# The proxy's rules in the kernel, timed (docs/internals/tests/measurements.md); as root, in a namespace of its own.
 EXTRA_PROGRAMS += tests/bench/proxy-rules
 tests_bench_proxy_rules_SOURCES = tests/bench/proxy_rules.c
 tests_bench_proxy_rules_LDADD = agent/network/libnetwork.a api/client/libclient.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a \

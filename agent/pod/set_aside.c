@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: pods that have crashed the agent, or cannot be decoded (docs/internals/crashes.md).
+ * wiring: pods that have crashed the agent, or cannot be decoded (docs/internals/base/crashes.md).
  *
  * Of such a pod only the metadata is used. A placeholder (recover.c) stands for it, so its containers,
  * volumes and address stay as they are, and are cleaned up when it is deleted. If only a change of the

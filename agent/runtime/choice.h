@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether a new node gets crun in place of runc (docs/internals/runtimes.md). */
+/* Whether a new node gets crun in place of runc (docs/internals/agent/runtimes.md). */
 #ifndef AGENT_RUNTIME_CHOICE_H
 #define AGENT_RUNTIME_CHOICE_H
 

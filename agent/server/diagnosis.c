@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: POST /diagnosis, for `tripod doctor` (docs/internals/doctor.md). [fields: unchecked]
+ * wiring: POST /diagnosis, for `tripod doctor` (docs/internals/master/doctor.md). [fields: unchecked]
  *
  *   check the addresses -> WAITING for the probe pod and the test pod -> RUNNING a process -> its output
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: backups, restores and copies of the volumes that pods of this node have mounted
- * (docs/internals/volume-backups.md). [fields: unchecked]
+ * (docs/internals/agent/volume-backups.md). [fields: unchecked]
  *
  *   POST /volumeTasks with a task -> {"state": "unmounted|queued|running|done|failed", ...}
  *

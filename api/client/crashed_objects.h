@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An agent's verdict on its own crashes (docs/internals/crashes.md). On its loop. */
+/* An agent's verdict on its own crashes (docs/internals/base/crashes.md). On its loop. */
 #ifndef API_CLIENT_CRASHED_OBJECTS_H
 #define API_CLIENT_CRASHED_OBJECTS_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Work that continues in callbacks, such as that for a pod (docs/internals/crashes.md).
+ * Work that continues in callbacks, such as that for a pod (docs/internals/base/crashes.md).
  *
  * A dispatcher notes work_owner_current() when it accepts an operation, and runs the callback as
  * INHERITED_WORK. It keeps a number and no pointer, since the operation may outlast its owner.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What follows from the crashes of daemons (docs/internals/crashes.md). Pure; times are Unix milliseconds. */
+/* What follows from the crashes of daemons (docs/internals/base/crashes.md). Pure; times are Unix milliseconds. */
 #ifndef BASE_CRASH_VERDICT_H
 #define BASE_CRASH_VERDICT_H
 

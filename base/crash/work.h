@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What each thread is working on, and which work is set aside because it has crashed a daemon
- * (docs/internals/crashes.md).
+ * (docs/internals/base/crashes.md).
  *
  *	WORK(work, "scheduler", describe_pod, pod, NULL);
  *

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the facts and has them judged; docs/internals/doctor.md describes them. Blocks. */
+/* Collects the facts and has them judged; docs/internals/master/doctor.md describes them. Blocks. */
 #ifndef CLI_DOCTOR_COLLECT_H
 #define CLI_DOCTOR_COLLECT_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Pods that a ReplicaSet or ReplicationController replaces because their machine is lost
- * (docs/internals/failover.md). Pure; needs the kinds Node, Deployment and PersistentVolumeClaim.
+ * (docs/internals/ctrl/failover.md). Pure; needs the kinds Node, Deployment and PersistentVolumeClaim.
  */
 #ifndef CTRL_APPS_LOST_PODS_H
 #define CTRL_APPS_LOST_PODS_H

@@ -8,7 +8,7 @@
 #define STATIC_PREFIX "static://"
 #define LINODE_PREFIX "linode://"
 
-/* The file of the provider "static" (docs/internals/clouds.md). The texts are in the arena. */
+/* The file of the provider "static" (docs/internals/ctrl/clouds.md). The texts are in the arena. */
 struct err *static_machines_read(struct arena *a, const struct value *file,
 				 struct cloud_machines *ret) MUST_CHECK;
 /* Appends the machines of a page of Linode's instances to `list`, as structs. */

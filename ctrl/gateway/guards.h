@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Converts Traefik's Middlewares and the filter ExternalAuth to the steps that the proxy executes, for an
- * Ingress or for a rule of a route (docs/internals/guards.md). Pure.
+ * Ingress or for a rule of a route (docs/internals/ctrl/guards.md). Pure.
  *
  * A step is NAME,FIRST,SECOND with percent-encoded arguments. Blanks separate steps.
  *

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts of the controller for HelmCharts; docs/internals/helm.md describes the behaviour. Pure. */
+/* The parts of the controller for HelmCharts; docs/internals/ctrl/helm.md describes the behaviour. Pure. */
 #ifndef CTRL_HELM_HELM_H
 #define CTRL_HELM_HELM_H
 

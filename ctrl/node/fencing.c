@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: deletes the Pods that a node has stopped because it could not renew its Lease (docs/internals/fencing.md).
+ * step: deletes the Pods that a node has stopped because it could not renew its Lease (docs/internals/agent/fencing.md).
  *
  *   key ("", node)   the Lease expires -> revoke it -> taint the node -> take the volumes of its Pods out of
  *                    volumesInUse -> mark the Pods as failed -> delete them

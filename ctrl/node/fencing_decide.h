@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the leader does about the fencing Lease of a node (docs/internals/fencing.md). Pure. */
+/* What the leader does about the fencing Lease of a node (docs/internals/agent/fencing.md). Pure. */
 #ifndef CTRL_NODE_FENCING_DECIDE_H
 #define CTRL_NODE_FENCING_DECIDE_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An agent's way back from a restart that has applied settings (docs/internals/rollouts.md). It keeps only
+ * An agent's way back from a restart that has applied settings (docs/internals/master/rollouts.md). It keeps only
  * keys of SCOPE_RESTART: a live key may have changed since, and its earlier value may delete data.
  * `path` is the agent's configuration file, and `dir` its directory. All functions block.
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs the judges, and all else that reads users' objects for a diagnosis, in a child process with
- * limits (docs/internals/doctor.md). Calls block. All calls for one judgement are on one thread.
+ * limits (docs/internals/master/doctor.md). Calls block. All calls for one judgement are on one thread.
  */
 #ifndef HEALTH_PROCESS_JUDGEMENT_H
 #define HEALTH_PROCESS_JUDGEMENT_H

@@ -77,7 +77,7 @@ struct backup_retention {
 	int64_t bytes_max;
 	const struct backup_file *current; /* Its series never expires. */
 };
-/* For the series of one master; the rules are in docs/internals/backup.md. */
+/* For the series of one master; the rules are in docs/internals/store/backup.md. */
 void catalog_expire(struct catalog *c, const struct backup_retention *r);
 /* For the series of all masters: only those of other ids than `members`, which ends with 0. */
 void catalog_expire_former(struct catalog *c, const struct backup_retention *r,

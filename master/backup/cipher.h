@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Authenticated encryption of a stream, in the format of docs/internals/backup.md. */
+/* Authenticated encryption of a stream, in the format of docs/internals/store/backup.md. */
 #ifndef MASTER_BACKUP_CIPHER_H
 #define MASTER_BACKUP_CIPHER_H
 

@@ -3,7 +3,7 @@
  * Controllers and scheduler of a master, on event loops of their own.
  *
  * Every master runs them, so that their caches are warm. Only those of the leader act, and their
- * writes are applied in its term only (docs/internals/controllers.md).
+ * writes are applied in its term only (docs/internals/ctrl/controllers.md).
  */
 #ifndef MASTER_CONTROL_CONTROL_H
 #define MASTER_CONTROL_CONTROL_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: shares the crashes of this master with the others, and follows the verdict on all of them
- * (docs/internals/crashes.md). It runs on every master, in safe mode too.
+ * (docs/internals/base/crashes.md). It runs on every master, in safe mode too.
  *
  *   own journal, keys of the other masters -> fingerprints of their objects -> verdict
  *     -> the list of work that is set aside; events; the end of safe mode

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: finds nodes whose machines have failed, within seconds (docs/internals/failover.md).
+ * wiring: finds nodes whose machines have failed, within seconds (docs/internals/ctrl/failover.md).
  *
  *   Nodes -> machines -> each tick: liveness.c -> probes; questions to observers (observer.c)
  *                                              -> the condition Unreachable (verdict.c) -> controllers

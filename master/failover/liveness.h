@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a master knows about the machine of one node, and what it concludes (docs/internals/failover.md). Pure.
+ * What a master knows about the machine of one node, and what it concludes (docs/internals/ctrl/failover.md). Pure.
  *
  *   UNPROVEN -> ANSWERING -> SUSPECT -> SILENT -> LOST      any sign of life: back to ANSWERING
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A master's part in orders (docs/internals/orders.md). It answers tripod.v1.Maintenance, and delivers the
+ * A master's part in orders (docs/internals/master/orders.md). It answers tripod.v1.Maintenance, and delivers the
  * orders for itself and the witness. Both run on one thread, which may block and exists only while there
  * is work.
  */

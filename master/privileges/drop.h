@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How a master or witness gives up root, see docs/internals/privileges.md. */
+/* How a master or witness gives up root, see docs/internals/master/privileges.md. */
 #ifndef MASTER_PRIVILEGES_DROP_H
 #define MASTER_PRIVILEGES_DROP_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A rollout changes one machine after the other: it upgrades them, reboots them, or restarts their
- * daemons (docs/internals/rollouts.md). This is its plan in memory. Pure; texts are never NULL.
+ * daemons (docs/internals/master/rollouts.md). This is its plan in memory. Pure; texts are never NULL.
  */
 #ifndef MASTER_ROLLOUT_PLAN_H
 #define MASTER_ROLLOUT_PLAN_H

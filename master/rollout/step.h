@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The decisions of a rollout (docs/internals/rollouts.md). Pure. */
+/* The decisions of a rollout (docs/internals/master/rollouts.md). Pure. */
 #ifndef MASTER_ROLLOUT_STEP_H
 #define MASTER_ROLLOUT_STEP_H
 

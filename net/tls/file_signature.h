@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Signatures of the files of a release (docs/internals/releasing.md): what `openssl dgst -sha256 -sign` writes
+ * Signatures of the files of a release (docs/internals/dist/releasing.md): what `openssl dgst -sha256 -sign` writes
  * with an ECDSA key on P-256. The calls block; any thread.
  */
 #ifndef NET_TLS_FILE_SIGNATURE_H

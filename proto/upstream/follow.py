@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Helps to follow a release of Kubernetes; docs/internals/kubernetes-release.md is the checklist."""
+"""Helps to follow a release of Kubernetes; docs/internals/dist/kubernetes-release.md is the checklist."""
 from __future__ import annotations
 
 import argparse

@@ -245,7 +245,7 @@ static bool is_sibling(const struct pod *pod, const struct pod *other)
 
 /*
  * Whether the pod's ReplicaSet or ReplicationController has as many other pods on nodes as it wants.
- * The pod is then an early replacement for one on a lost machine (docs/internals/failover.md).
+ * The pod is then an early replacement for one on a lost machine (docs/internals/ctrl/failover.md).
  * Kubernetes would not have created it yet, so no other pod is stopped for it.
  */
 static bool is_early_replacement(const struct cycle *c)

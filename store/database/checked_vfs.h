@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A layer between SQLite and its VFS that gives each page a checksum (docs/internals/damage.md). A
+ * A layer between SQLite and its VFS that gives each page a checksum (docs/internals/store/damage.md). A
  * read of a damaged page fails with SQLITE_IOERR_DATA. One struct serves one connection.
  */
 #ifndef STORE_DATABASE_CHECKED_VFS_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: finds damage in a database, adds checksums to one that has none, and salvages a damaged one
- * (docs/internals/damage.md).
+ * (docs/internals/store/damage.md).
  */
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: the table `rest`, which exists from Begin to End (docs/internals/idle.md).
+ * io: the table `rest`, which exists from Begin to End (docs/internals/store/idle.md).
  *
  * Meanwhile a meta row of format 1 has DATABASE_FORMAT_IDLE: a version that ignored the table
  * would use the revisions of forgotten steps again.

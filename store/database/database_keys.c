@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: encrypted values in the database (docs/internals/encryption.md).
+ * io: encrypted values in the database (docs/internals/store/encryption.md).
  *
  *   encryption(generation, from_start, rewritten, record)   one row; only once encryption has been on
  *

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replaces the damaged rows of a database by those of a backup (docs/internals/damage.md). Blocks. */
+/* Replaces the damaged rows of a database by those of a backup (docs/internals/store/damage.md). Blocks. */
 #ifndef STORE_DATABASE_DATABASE_MERGE_H
 #define STORE_DATABASE_DATABASE_MERGE_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: writes the timeline, in the transaction of each batch (docs/internals/timeline.md).
+ * io: writes the timeline, in the transaction of each batch (docs/internals/store/timeline.md).
  *
  *   timeline        chunks of changes (timeline_chunk.h), by the id of their last one
  *   row 3 of meta   the revision up to which the timeline is complete, and a struct timeline_mark

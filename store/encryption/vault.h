@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Makes and opens the records that hold a store's data keys, and owns the opened rings
- * (docs/internals/encryption.md). Any thread.
+ * (docs/internals/store/encryption.md). Any thread.
  */
 #ifndef STORE_ENCRYPTION_VAULT_H
 #define STORE_ENCRYPTION_VAULT_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: the leader begins an idle period, makes its steps one at a time, and ends it
- * (docs/internals/idle.md).
+ * (docs/internals/store/idle.md).
  *
  * Failure modes: all have the same answer, End, after which the log does the work. That includes
  * another write, a member that is missing or slow, a new term, and each limit.

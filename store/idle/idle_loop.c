@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: every member's part in an idle period (docs/internals/idle.md).
+ * wiring: every member's part in an idle period (docs/internals/store/idle.md).
  *
  *   ASK -> AGREE        before Begin
  *   STEP -> HELD -> APPLY

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An idle period on the store's loop (docs/internals/idle.md). A part of store/store_private.h. */
+/* An idle period on the store's loop (docs/internals/store/idle.md). A part of store/store_private.h. */
 #ifndef STORE_IDLE_IDLE_LOOP_H
 #define STORE_IDLE_IDLE_LOOP_H
 

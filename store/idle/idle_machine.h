@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state machine's part of an idle period (docs/internals/idle.md). Pure. */
+/* The state machine's part of an idle period (docs/internals/store/idle.md). Pure. */
 #ifndef STORE_IDLE_IDLE_MACHINE_H
 #define STORE_IDLE_IDLE_MACHINE_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * While all writes are renewals, the store is idle: it keeps them in the memory of all masters
- * (docs/internals/idle.md). Its owner says what a renewal is.
+ * (docs/internals/store/idle.md). Its owner says what a renewal is.
  */
 #ifndef STORE_IDLE_RENEWALS_H
 #define STORE_IDLE_RENEWALS_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How a running member checks itself (docs/internals/damage.md). On the store's loop. */
+/* How a running member checks itself (docs/internals/store/damage.md). On the store's loop. */
 #ifndef STORE_REPAIR_CHECKS_H
 #define STORE_REPAIR_CHECKS_H
 

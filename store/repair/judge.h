@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a member concludes from the reports of the others (docs/internals/damage.md). Pure. */
+/* What a member concludes from the reports of the others (docs/internals/store/damage.md). Pure. */
 #ifndef STORE_REPAIR_JUDGE_H
 #define STORE_REPAIR_JUDGE_H
 

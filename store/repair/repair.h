@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The repair of a member whose store does not open because it is damaged: its files are set aside, and
- * it joins again under a new Raft id (docs/internals/damage.md).
+ * it joins again under a new Raft id (docs/internals/store/damage.md).
  */
 #ifndef STORE_REPAIR_REPAIR_H
 #define STORE_REPAIR_REPAIR_H

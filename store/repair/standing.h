@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Whether a member belongs to the cluster that its peers have, by its Raft id and by its log
- * (docs/internals/damage.md). Pure.
+ * (docs/internals/store/damage.md). Pure.
  */
 #ifndef STORE_REPAIR_STANDING_H
 #define STORE_REPAIR_STANDING_H

@@ -19,7 +19,7 @@
  *                                                              after this one was synced
  *   an end before the one recorded at an orderly close      -> damage
  *
- * A damaged last write looks like a torn one, so a torn end is in doubt (docs/internals/damage.md).
+ * A damaged last write looks like a torn one, so a torn end is in doubt (docs/internals/store/damage.md).
  * After damage the scan continues with the next write. If the state has an entry that follows the
  * damage, the log begins there, and nothing is lost.
  *

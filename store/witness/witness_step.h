@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The decisions of a witness, and of masters about it (docs/internals/witness.md). Pure.
+ * The decisions of a witness, and of masters about it (docs/internals/store/witness.md). Pure.
  *
  * A witness applies no keys, so it cannot make a snapshot. To bring a master up to date it keeps
  * the log from where the last master has stored it. When that becomes long, it keeps a snapshot of

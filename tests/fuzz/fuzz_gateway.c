@@ -3,7 +3,7 @@
  * Fuzz driver: the table of Gateways. Input: the record of a Gateway or for ACME in the first line,
  * then those of routes.
  * Whatever they contain, HAProxy gets only lines of printable ASCII that fit into its buffer, and plain
- * words for its directives. How to build and run: docs/internals/fuzzing.md.
+ * words for its directives. How to build and run: docs/internals/tests/fuzzing.md.
  */
 #include "agent/network/ingress/acme.h"
 #include "agent/network/ingress/gateway_routes.h"

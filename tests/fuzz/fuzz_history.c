@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Fuzz driver: keys in the timeline. The name of an accepted key is its last part, on which the
- * authorization of changes relies. How to build and run: docs/internals/fuzzing.md.
+ * authorization of changes relies. How to build and run: docs/internals/tests/fuzzing.md.
  */
 #include "api/server/history/object_key.h"
 #include "tests/fuzz/fuzz.h"

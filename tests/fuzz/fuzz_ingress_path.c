@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: paths of Ingresses as regular expressions. Input: a path, a NUL, the path of a request.
  * An accepted expression is one word of a map file, matches no request to another host, and only paths
- * that begin with its literal part. How to build and run: docs/internals/fuzzing.md.
+ * that begin with its literal part. How to build and run: docs/internals/tests/fuzzing.md.
  */
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>

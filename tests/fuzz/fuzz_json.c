@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: JSON bodies of the kind selected by the first byte. An accepted object must be
  * canonical: it is the same after writing and reading it as JSON and as protobuf, and both JSON
- * encoders agree. How to build and run: docs/internals/fuzzing.md.
+ * encoders agree. How to build and run: docs/internals/tests/fuzzing.md.
  */
 #include "api/machinery/codec/codec.h"
 #include "tests/fuzz/fuzz.h"

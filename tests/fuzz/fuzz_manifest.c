@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzz driver: manifests. Every object has a kind and a name, and an error is one of the input. How to build and run:
- * docs/internals/fuzzing.md. */
+ * docs/internals/tests/fuzzing.md. */
 #include "master/manifests/manifest.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Fuzz driver: Traefik's Middlewares. Input: the spec of one as JSON, which is stored as n/m. It is either refused with a
- * reason, or becomes steps that agents accept. How to build and run: docs/internals/fuzzing.md.
+ * reason, or becomes steps that agents accept. How to build and run: docs/internals/tests/fuzzing.md.
  */
 #include "api/machinery/codec/json.h"
 #include "ctrl/gateway/guards.h"

@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: the four patch types. Input: type, kind, patch, a NUL, the document. The result of a
  * successful patch must either be rejected or have a canonical form. A second apply by the same
- * manager must change nothing. How to build and run: docs/internals/fuzzing.md.
+ * manager must change nothing. How to build and run: docs/internals/tests/fuzzing.md.
  */
 #include "api/machinery/defaults.h"
 #include "api/machinery/codec/json.h"

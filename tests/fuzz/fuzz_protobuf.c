@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: protobuf bodies of the kind selected by the first byte, with and without envelope.
  * An accepted object must be the same after writing and reading it again. How to build and run:
- * docs/internals/fuzzing.md.
+ * docs/internals/tests/fuzzing.md.
  */
 #include "api/machinery/codec/codec.h"
 #include "tests/fuzz/fuzz.h"

@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: request lines and continue tokens. Input: method, a NUL, path and query. All strings
  * of the attributes must be set, and options must be within their limits. How to build and run:
- * docs/internals/fuzzing.md.
+ * docs/internals/tests/fuzzing.md.
  */
 #include "api/server/verbs/continue_token.h"
 #include "api/server/query.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzz driver: quantities, timestamps and field sets. The canonical form of a valid input must have
- * the same value, and be its own canonical form. How to build and run: docs/internals/fuzzing.md. */
+ * the same value, and be its own canonical form. How to build and run: docs/internals/tests/fuzzing.md. */
 #include "api/machinery/patch/field_set.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"

@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: label and field selectors of a query. Input: kind, labels, a NUL, fields. A label
  * selector must match the same labels after formatting and parsing it again. How to build and run:
- * docs/internals/fuzzing.md.
+ * docs/internals/tests/fuzzing.md.
  */
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/selector.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzz driver: YAML bodies. Valid YAML must convert to valid JSON, and be the same after writing it
- * as YAML and reading it again. How to build and run: docs/internals/fuzzing.md. */
+ * as YAML and reading it again. How to build and run: docs/internals/tests/fuzzing.md. */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "tests/fuzz/fuzz.h"

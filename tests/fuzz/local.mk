@@ -1,4 +1,4 @@
-# Fuzz drivers. See docs/internals/fuzzing.md.
+# Fuzz drivers. See docs/internals/tests/fuzzing.md.
 fuzz_programs = \
 	tests/fuzz/fuzz-acme \
 	tests/fuzz/fuzz-backup \

@@ -6,7 +6,7 @@
   layers.py list ROOT                 prints everything below ROOT as JSON
   layers.py compare THEIRS OURS       prints the differences of two such lists; fails if there is one
 
-The layers avoid the deliberate differences of docs/internals/images.md, which unit tests cover.
+The layers avoid the deliberate differences of docs/internals/agent/images.md, which unit tests cover.
 """
 import gzip
 import hashlib

@@ -31,7 +31,7 @@ FORMATS_TABLE = re.compile(r"(?<=^## Data formats\n)(?:(?![|#]).*\n)*((?:\|.*\n)
 NAMED_COMMIT = re.compile(r"(?:\b[Cc]ommits?\s+`?|\d-g)([0-9a-f]{7,40})\b")
 LONE_COMMIT = re.compile(r"(?<![\w-])(?=[a-f]*\d)(?=\d*[a-f])([0-9a-f]{7,12}|[0-9a-f]{40})\b")
 FUNCTION = re.compile(r"`(\w+)\(\)`\s+in\s+`([\w-]+/[\w/-]+\.[ch])`")
-TEST_PATH = re.compile(r"(?<![\w-])tests/")
+TEST_PATH = re.compile(r"(?<![\w-])(?<!internals/)tests/")
 SOURCE_ENDINGS = (".c", ".h", ".tbl", ".proto", ".mk", ".md", ".js", ".lua", ".py", ".sh")
 
 

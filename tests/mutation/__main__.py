@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Plants a seeded sample of one-line changes in step files, one at a time, and runs the unit tests that
-reach each. Prints those that no test notices. The work tree is not changed. See docs/internals/mutation.md."""
+reach each. Prints those that no test notices. The work tree is not changed. See docs/internals/tests/mutation.md."""
 import argparse
 import collections
 import os

@@ -4,7 +4,7 @@ network namespaces. Without arguments it runs the basic tests: all unit tests, t
 scripts for each module, for failover and for gRPC.
 
 Each test prints "PASS name", "FAIL name: why" or "SKIP name: why". The last line counts them, and
-the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/internals/testing.md.
+the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/internals/tests/testing.md.
 """
 import argparse
 import contextlib

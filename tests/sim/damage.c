@@ -4,7 +4,7 @@
  *
  * With one such disk, everything must hold as without it. With two, the cluster may stop. A log or a
  * vote that goes back to an earlier, intact version is beyond the store's guarantees, and so is the
- * loss of the same last write on two disks (docs/internals/damage.md).
+ * loss of the same last write on two disks (docs/internals/store/damage.md).
  */
 #include "store/state_impl.h"
 #include "store/store_private.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The processes in the pod of an order for a certificate (docs/internals/acme.md). Calls block. */
+/* The processes in the pod of an order for a certificate (docs/internals/ctrl/acme.md). Calls block. */
 #ifndef WORKERS_ACME_WORKER_H
 #define WORKERS_ACME_WORKER_H
 

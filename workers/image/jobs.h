@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the confined processes do (docs/internals/images.md). A job loads its libraries, enters its
+ * What the confined processes do (docs/internals/agent/images.md). A job loads its libraries, enters its
  * jail, and only then reads foreign data. Its result is sent as DONE, its error as FAILED.
  */
 #ifndef WORKERS_IMAGE_JOBS_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The process of root that carries out the orders for this machine (docs/internals/orders.md). It
+ * The process of root that carries out the orders for this machine (docs/internals/master/orders.md). It
  * outlives the daemons. All calls block.
  */
 #ifndef WORKERS_ORDER_WORKER_H

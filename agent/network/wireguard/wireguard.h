@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* podNetwork wireguard: see docs/internals/wireguard.md. One loop's thread. */
+/* podNetwork wireguard: see docs/internals/agent/wireguard.md. One loop's thread. */
 #ifndef AGENT_NETWORK_WIREGUARD_WIREGUARD_H
 #define AGENT_NETWORK_WIREGUARD_WIREGUARD_H
 

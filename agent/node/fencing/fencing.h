@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fencing on a node (docs/internals/fencing.md): while it has pods that ask for it, runs the guard and holds the
+ * Fencing on a node (docs/internals/agent/fencing.md): while it has pods that ask for it, runs the guard and holds the
  * Lease. Otherwise it has no timer, process or request. Used on the loop's thread.
  */
 #ifndef AGENT_NODE_FENCING_FENCING_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: tripod-fence, the guard. It kills pods whose deadline has passed, unmounts their volumes, and feeds a
- * watchdog device while that works (docs/internals/fencing.md).
+ * watchdog device while that works (docs/internals/agent/fencing.md).
  *
  *   tripod-fence DIRECTORY DEVICE|none SECONDS CGROUP-DIRECTORY...
  *

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the guard decides in one pass over its table (docs/internals/fencing.md). Pure. */
+/* What the guard decides in one pass over its table (docs/internals/agent/fencing.md). Pure. */
 #ifndef AGENT_NODE_FENCING_GUARD_STEP_H
 #define AGENT_NODE_FENCING_GUARD_STEP_H
 

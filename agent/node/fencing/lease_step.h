@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How a node holds its Lease, and until when each of its pods may run (docs/internals/fencing.md). Pure.
+ * How a node holds its Lease, and until when each of its pods may run (docs/internals/agent/fencing.md). Pure.
  *
  *   the Lease:  UNKNOWN -read-> ABSENT -create-> HELD -renew-> HELD      after any failure: UNKNOWN
  *                       -read-> HELD, or REVOKED until masters have deleted it

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: tells the master whether the machine of another node answers (docs/internals/failover.md). */
+/* wiring: tells the master whether the machine of another node answers (docs/internals/ctrl/failover.md). */
 #define LOG_COMPONENT "session"
 #include "base/log.h"
 #include "agent/node/session/session_impl.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The tunnels of a node to all masters, through which they reach the agent's server
- * (docs/internals/tunnel.md). Used on the loop's thread.
+ * (docs/internals/agent/tunnel.md). Used on the loop's thread.
  */
 #ifndef AGENT_NODE_SESSION_TUNNEL_CLIENT_H
 #define AGENT_NODE_SESSION_TUNNEL_CLIENT_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Proves with a real pod that this node can run pods (docs/internals/test-pod.md). Commands of the
+ * Proves with a real pod that this node can run pods (docs/internals/cli/test-pod.md). Commands of the
  * machine ask at a Unix socket, and rollouts through /diagnosis. The loop's thread.
  */
 #ifndef AGENT_POD_TEST_POD_TEST_POD_H

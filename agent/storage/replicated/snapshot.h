@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Temporary snapshots of the replicated volumes that this node writes (docs/internals/snapshots.md).
+ * Temporary snapshots of the replicated volumes that this node writes (docs/internals/agent/snapshots.md).
  * The kernel removes a snapshot when its descriptor is closed and its mount is gone, so also when the
  * process is killed. For processes with one thread; all calls may wait for disks.
  */

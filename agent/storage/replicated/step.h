@@ -2,7 +2,7 @@
 /*
  * What a node does next for one replicated volume, as the holder of a copy and as the writer. The
  * input is the record, the kernel's state, and what the agent remembers of its own jobs. An agent may
- * lose that memory at any time. See docs/internals/replication.md. Pure.
+ * lose that memory at any time. See docs/internals/agent/replication.md. Pure.
  */
 #ifndef AGENT_STORAGE_REPLICATED_STEP_H
 #define AGENT_STORAGE_REPLICATED_STEP_H

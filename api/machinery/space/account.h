@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The account of a file system: all levels of free space, and what is given up when it runs short
- * (docs/internals/space.md). Bytes and inodes follow the same rules. Pure.
+ * (docs/internals/agent/space.md). Bytes and inodes follow the same rules. Pure.
  */
 #ifndef API_MACHINERY_SPACE_ACCOUNT_H
 #define API_MACHINERY_SPACE_ACCOUNT_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The section `acme` of the settings, and the names that its readers share (docs/internals/acme.md). Pure. */
+/* The section `acme` of the settings, and the names that its readers share (docs/internals/ctrl/acme.md). Pure. */
 #ifndef API_MACHINERY_TRIPOD_ACME_H
 #define API_MACHINERY_TRIPOD_ACME_H
 

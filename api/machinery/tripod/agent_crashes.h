@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a node says about repeated crashes of its agent (docs/internals/crashes.md). Pure. */
+/* What a node says about repeated crashes of its agent (docs/internals/base/crashes.md). Pure. */
 #ifndef API_MACHINERY_TRIPOD_AGENT_CRASHES_H
 #define API_MACHINERY_TRIPOD_AGENT_CRASHES_H
 

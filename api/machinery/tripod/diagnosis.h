@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What `tripod doctor` and the agents agree on; see docs/internals/doctor.md. */
+/* What `tripod doctor` and the agents agree on; see docs/internals/master/doctor.md. */
 #ifndef API_MACHINERY_TRIPOD_DIAGNOSIS_H
 #define API_MACHINERY_TRIPOD_DIAGNOSIS_H
 

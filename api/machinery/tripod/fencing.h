@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What agents and masters tell each other about fencing (docs/internals/fencing.md). */
+/* What agents and masters tell each other about fencing (docs/internals/agent/fencing.md). */
 #ifndef API_MACHINERY_TRIPOD_FENCING_H
 #define API_MACHINERY_TRIPOD_FENCING_H
 

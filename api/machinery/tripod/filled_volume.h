@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The metadata of a ReplicatedVolume that begins with the data of another one: a snapshot, a clone or a
- * restored volume (docs/internals/snapshot-api.md).
+ * restored volume (docs/internals/ctrl/snapshot-api.md).
  */
 #ifndef API_MACHINERY_TRIPOD_FILLED_VOLUME_H
 #define API_MACHINERY_TRIPOD_FILLED_VOLUME_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The table in which the controller of Gateways tells agents what to serve, with all references resolved and
- * permitted (docs/internals/gateways.md). The controller checks its records to write
+ * permitted (docs/internals/ctrl/gateways.md). The controller checks its records to write
  * conditions, and agents check them again before they use them. Pure.
  *
  *   name after tripod-gateway-  entries           content

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What admission, controller, nodes and the import agree on about k3s' HelmChart (docs/internals/helm.md). Pure. */
+/* What admission, controller, nodes and the import agree on about k3s' HelmChart (docs/internals/ctrl/helm.md). Pure. */
 #ifndef API_MACHINERY_TRIPOD_HELM_CHART_H
 #define API_MACHINERY_TRIPOD_HELM_CHART_H
 

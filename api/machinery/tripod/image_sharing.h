@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The protocol by which a node gets an image from other nodes, its holders (docs/internals/image-sharing.md).
+ * The protocol by which a node gets an image from other nodes, its holders (docs/internals/agent/image-sharing.md).
  * Nodes talk only to masters, which authorize each request and relay the content.
  *
  * A node asks a master, with its keys in IMAGE_KEYS_HEADER:

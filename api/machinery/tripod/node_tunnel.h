@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The protocol by which masters reach a node that accepts no connections (docs/internals/tunnel.md).
+ * The protocol by which masters reach a node that accepts no connections (docs/internals/agent/tunnel.md).
  * The node sends these requests to the API port, over HTTP/1.1 and with its certificate:
  *
  *   GET PATH/MASTER          upgrade to the control connection. Each byte of the master is a ticket

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The condition by which masters say that the machine of a node does not answer (docs/internals/failover.md). It
+ * The condition by which masters say that the machine of a node does not answer (docs/internals/ctrl/failover.md). It
  * exists only while it is true. The leader or the node's agent removes it.
  */
 #ifndef API_MACHINERY_TRIPOD_NODE_UNREACHABLE_H

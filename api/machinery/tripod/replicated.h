@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The record of a replicated volume, as controller, agents and admission read it from a
- * ReplicatedVolume. proto/k8s/tripod_v1.proto explains the fields, docs/internals/replication.md the
+ * ReplicatedVolume. proto/k8s/tripod_v1.proto explains the fields, docs/internals/agent/replication.md the
  * protocol. Pure.
  */
 #ifndef API_MACHINERY_TRIPOD_REPLICATED_H

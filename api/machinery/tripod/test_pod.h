@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What agents, commands and masters agree on about the test pod; see docs/internals/test-pod.md. */
+/* What agents, commands and masters agree on about the test pod; see docs/internals/cli/test-pod.md. */
 #ifndef API_MACHINERY_TRIPOD_TEST_POD_H
 #define API_MACHINERY_TRIPOD_TEST_POD_H
 

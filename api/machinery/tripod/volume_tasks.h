@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What commands, controllers and agents share to back up, restore and copy volumes. The documents
- * are defined in docs/internals/volume-backups.md. Pure.
+ * are defined in docs/internals/agent/volume-backups.md. Pure.
  */
 #ifndef API_MACHINERY_TRIPOD_VOLUME_TASKS_H
 #define API_MACHINERY_TRIPOD_VOLUME_TASKS_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * API Priority and Fairness (docs/internals/fair-shares.md): FlowSchemas put requests into priority levels, which
+ * API Priority and Fairness (docs/internals/api/fair-shares.md): FlowSchemas put requests into priority levels, which
  * have seats and queues. Each server with clients from the network has its own, on its loop.
  *
  *   authenticate -> fairness_classify -> flow_enter -> authorize -> body -> fairness_admit -> verb

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Orders in the store (docs/internals/orders.md). Their key is no API object, so no role of RBAC can
+ * Orders in the store (docs/internals/master/orders.md). Their key is no API object, so no role of RBAC can
  * write it. An owner on the leader reads them, decides, and writes them if they are unchanged.
  * Any thread that is registered with RCU; nothing waits.
  */

@@ -101,7 +101,7 @@ const char **session_table_take_beaten(struct session_table *t, struct arena *a,
 void session_table_watch(struct session_table *t, struct loop *loop, void (*on_first)(void *data),
 			 void *data);
 
-/* ---- observers (docs/internals/failover.md) ---- */
+/* ---- observers (docs/internals/ctrl/failover.md) ---- */
 
 /*
  * Passes a probe to the agent of its node and to a few others, chosen by `random`, as far as they have sessions

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The setting `alerts` (docs/internals/alerts.md). Pure. */
+/* The setting `alerts` (docs/internals/master/alerts.md). Pure. */
 #ifndef API_SERVER_SETTINGS_ALERTS_H
 #define API_SERVER_SETTINGS_ALERTS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Backups of volumes (docs/internals/volume-backups.md): what their controllers share. Pure. */
+/* Backups of volumes (docs/internals/agent/volume-backups.md): what their controllers share. Pure. */
 #ifndef CTRL_VOLUME_BACKUP_BACKUPS_H
 #define CTRL_VOLUME_BACKUP_BACKUPS_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A fill copies the data of one ReplicatedVolume, the source, into a new one, the target. Snapshots,
- * clones and restored volumes are made this way (docs/internals/snapshot-api.md). Pure.
+ * clones and restored volumes are made this way (docs/internals/ctrl/snapshot-api.md). Pure.
  */
 #ifndef CTRL_VOLUME_SNAPSHOT_FILL_H
 #define CTRL_VOLUME_SNAPSHOT_FILL_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the controllers of VolumeSnapshots share (docs/internals/snapshot-api.md). Names, finalizers and
+ * What the controllers of VolumeSnapshots share (docs/internals/ctrl/snapshot-api.md). Names, finalizers and
  * annotations are those of Kubernetes' snapshot controller, which may run beside them. Pure.
  */
 #ifndef CTRL_VOLUME_SNAPSHOT_SNAPSHOTS_H

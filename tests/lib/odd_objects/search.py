@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""search.py DIRECTORY: stores odd objects in a cluster, in rounds. docs/internals/fuzzing.md explains the variables.
+"""search.py DIRECTORY: stores odd objects in a cluster, in rounds. docs/internals/tests/fuzzing.md explains the variables.
 
 A round stores and uses its cases, restarts the daemons, reads the objects again and deletes them. After a finding
 the search continues with the next case in a new cluster."""

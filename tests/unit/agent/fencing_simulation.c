@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A StatefulSet of one pod on three nodes, with the decisions of agent, guard and leader as they are in the
- * product (docs/internals/fencing.md). Store, network, clocks, watchdog and processes are models. A seed chooses
+ * product (docs/internals/agent/fencing.md). Store, network, clocks, watchdog and processes are models. A seed chooses
  * the faults. FENCING_SEEDS in the environment sets the number of seeds; --seed repeats a run.
  */
 #include <stdio.h>

@@ -40,7 +40,7 @@ TEST(backup_format, streams_of_all_lengths_return)
 	}
 }
 
-/* Made from the text of docs/internals/backup.md with the crypto module of Node.js. */
+/* Made from the text of docs/internals/store/backup.md with the crypto module of Node.js. */
 TEST(backup_format, reads_a_file_of_another_implementation)
 {
 	static const char file[] = CIPHER_MAGIC

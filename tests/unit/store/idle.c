@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Begin, steps and End in the state machine, by the rules of docs/internals/idle.md. */
+/* Begin, steps and End in the state machine, by the rules of docs/internals/store/idle.md. */
 #include "base/limits.h"
 #include "store/encryption/keyring.h"
 #include "store/state_machine.h"

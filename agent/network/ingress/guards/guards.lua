@@ -1,6 +1,6 @@
 -- SPDX-License-Identifier: Apache-2.0
 --
--- Executes the guards of an Ingress or route, the steps in txn.guards (docs/internals/guards.md). Only the
+-- Executes the guards of an Ingress or route, the steps in txn.guards (docs/internals/ctrl/guards.md). Only the
 -- last step unsets that variable, so that the rules of guards/config.c refuse a request after any failure.
 --
 -- Lua can neither write to a stick table nor resolve a name. Such a step sets variables and returns false.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the guards of Ingresses in the table of Gateways (docs/internals/guards.md). Pure. */
+/* Finds the guards of Ingresses in the table of Gateways (docs/internals/ctrl/guards.md). Pure. */
 #ifndef AGENT_NETWORK_INGRESS_GUARDS_TABLE_H
 #define AGENT_NETWORK_INGRESS_GUARDS_TABLE_H
 
