@@ -34,6 +34,9 @@ static const char *find_resource(const struct judge *j, const struct finding *f)
 		{ "namespace", "namespaces" },
 		{ "ACME", "ingresses.networking.k8s.io" },
 		{ "ACME", "gateways.gateway.networking.k8s.io" },
+		{ "ACME", "httproutes.gateway.networking.k8s.io" },
+		{ "ACME", "grpcroutes.gateway.networking.k8s.io" },
+		{ "ACME", "tlsroutes.gateway.networking.k8s.io" },
 		{ "APIService", "apiservices.apiregistration.k8s.io" },
 	};
 	const struct check_row *row = &check_rows[f->check];

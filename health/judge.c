@@ -142,6 +142,15 @@ const struct value *judge_event(const struct judge *j, const struct value *objec
 	return value_get_key(&j->events, metadata_uid_bytes(object));
 }
 
+const struct value *judge_event_about(const struct judge *j, const struct value *object,
+				      const struct value *container, const char *topic)
+{
+	scoped_free char *key = mem_printf("%.*s {%.*s} %s", BYTES_ARGS(metadata_uid_bytes(object)),
+					   BYTES_ARGS(value_get_bytes(container, "name")), topic);
+
+	return value_get(&j->container_events, key);
+}
+
 const char *judge_text(const struct judge *j, const struct value *v, const char *path)
 {
 	return value_cstr(j->a, value_path(v, path));

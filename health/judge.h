@@ -123,6 +123,9 @@ const struct value *judge_find_named(const struct value *list, const char *name)
 /* `state`: "ready" or "unready". NULL: there are none. */
 const struct value *judge_endpoints(const struct judge *j, const char *service, const char *state);
 const struct value *judge_event(const struct judge *j, const struct value *object);
+/* Like judge_container_event, but of any age and kind of object. */
+const struct value *judge_event_about(const struct judge *j, const struct value *object,
+				      const struct value *container, const char *topic);
 const char *judge_text(const struct judge *j, const struct value *v, const char *path);
 long long judge_number(const struct value *v, const char *path);
 /* Milliseconds since the time at this path; negative if there is none. */

@@ -19,8 +19,6 @@ health_libhealth_a_SOURCES = \
 	health/finding.c \
 	health/finding.h \
 	health/health.h \
-	health/ingress/events_adapter.c \
-	health/ingress/events_adapter.h \
 	health/ingress/judge_acme.c \
 	health/ingress/judge_ingresses.c \
 	health/ingress/judge_routing.c \

@@ -42,6 +42,7 @@ static struct value begin_part(struct division *d)
 
 	for (size_t i = 0; i < value_member_count(all); i++)
 		value_set_key(d->a, &objects, member_key(value_member_at(all, i)), value_list());
+	value_remove(&objects, "acme"); /* An empty list would say that no order fails. */
 	for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
 		value_take(d->a, &objects, all, shared[i]);
 	VALUE_FOR(machine, value_get(facts, "machines")) {

@@ -105,6 +105,6 @@ const char *crash_text(struct arena *a, const struct crash_record *r)
 
 const char *set_aside_text(struct arena *a, const struct set_aside *item)
 {
-	return make_printable(arena_printf(a, "%s is set aside after repeated crashes (%s)",
+	return make_printable(arena_printf(a, "%s" SET_ASIDE_MARK " after repeated crashes (%s)",
 					   name_work(a, &item->name, item->extent), item->cause));
 }

@@ -31,7 +31,8 @@ bool crash_record_read(struct bytes all, size_t place, const char *version,
 const char *work_text(struct arena *a, const struct work_name *n, enum work_extent extent);
 /* "SIGSEGV", or "SIGSEGV, at " and the work */
 const char *crash_text(struct arena *a, const struct crash_record *r);
-/* The work, " is set aside" and the cause. */
+#define SET_ASIDE_MARK " is set aside" /* Other releases read it, so it must not change. */
+/* The work, that mark and the cause. */
 const char *set_aside_text(struct arena *a, const struct set_aside *item);
 
 #endif

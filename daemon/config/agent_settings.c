@@ -107,7 +107,7 @@ char *agent_settings_update(struct agent_settings *s, const char *json,
 		buf_printf(&note, "not in use: %s; ",
 			   value_cstr(&a, &value_member_at(&problems, i)->value));
 	if (pending[0] != '\0')
-		buf_printf(&note, "pending until a restart: %s", pending);
+		buf_printf(&note, CONFIG_PENDING_NOTE "%s", pending);
 	text = mem_text(bytes_trim(buf_bytes(&note), "; "));
 	if (text[0] != '\0')
 		log_warn("not all settings of the cluster are in effect", LOG_STR("why", text));

@@ -61,6 +61,10 @@ const struct health_list health_lists[] = {
 	OF_WORKLOADS("storage.k8s.io", "storageclasses"),
 	OF_WORKLOADS("gateway.networking.k8s.io", "gateways"),
 	OF_WORKLOADS("gateway.networking.k8s.io", "httproutes"),
+	OF_WORKLOADS("gateway.networking.k8s.io", "grpcroutes"),
+	OF_WORKLOADS("gateway.networking.k8s.io", "tlsroutes"),
+	OF_WORKLOADS("gateway.networking.k8s.io", "tcproutes"),
+	OF_WORKLOADS("gateway.networking.k8s.io", "udproutes"),
 	OF_WORKLOADS("helm.cattle.io", "helmcharts"),
 	OF_WORKLOADS("helm.cattle.io", "helmchartconfigs"),
 	OF_WORKLOADS("tripod.io", "loadbalancerpools"),
@@ -85,19 +89,22 @@ static void remove_at(struct value *object, const char *path, const char *key)
 		value_remove(parent, key);
 }
 
+static void remove_from_items(struct value *list, const char *key)
+{
+	for (size_t i = 0; i < value_item_count(list); i++)
+		if (value_item(list, i)->type == VALUE_OBJECT)
+			value_remove(value_item(list, i), key);
+}
+
 void health_drop_unread_parts(struct value *object)
 {
-	struct value *versions = value_path(object, "spec.versions");
-
-	remove_at(object, "metadata", "managedFields");
+	remove_from_items(value_path(object, "metadata.managedFields"), "fieldsV1");
 	remove_at(object, "metadata.annotations",
 		  "kubectl.kubernetes.io/last-applied-configuration");
 	remove_at(object, "spec.template.spec", "containers");
 	remove_at(object, "spec.template.spec", "initContainers");
 	remove_at(object, "spec.template.spec", "volumes");
-	for (size_t i = 0; i < value_item_count(versions); i++)
-		if (value_item(versions, i)->type == VALUE_OBJECT)
-			value_remove(value_item(versions, i), "schema");
+	remove_from_items(value_path(object, "spec.versions"), "schema");
 }
 
 /* Stored objects have bytes, and those from JSON have base64. */

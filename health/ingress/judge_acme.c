@@ -38,6 +38,10 @@ static void judge_name(struct judge *j, const char *name, const struct value *re
 	if (!value_true(value_get(record, "used")))
 		return;
 	judge_blame(j, "acme", name); /* Its Ingress needs no Secret. */
+	if (error[0] != '\0') {
+		judge_blame(j, "order", name);
+		judge_blame(j, "any", "order");
+	}
 	if (ends_s == 0 && error[0] != '\0')
 		JUDGE(j, CertificateNotIssued, WARNING, name,
 		      "the order of its certificate has failed", ADVICE, error, error);
@@ -51,8 +55,50 @@ static void judge_name(struct judge *j, const char *name, const struct value *re
 		      error, error);
 }
 
+static bool has_failed_order(const struct judge *j, const char *host)
+{
+	return judge_is_blamed(j, "order", host) ||
+	       judge_is_blamed(j, "order", arena_printf(j->a, "*%s", strchrnul(host, '.')));
+}
+
+static bool has_failed_host(const struct judge *j, const struct value *object)
+{
+	/* Such a route has the names of its listeners, so any failure may be its own. */
+	if (value_path(object, "spec.parentRefs") != NULL &&
+	    value_empty(value_path(object, "spec.hostnames")))
+		return judge_is_blamed(j, "any", "order");
+	VALUE_FOR(host, value_path(object, "spec.hostnames"))
+		if (has_failed_order(j, value_cstr(j->a, host)))
+			return true;
+	VALUE_FOR(listener, value_path(object, "spec.listeners"))
+		if (has_failed_order(j, judge_text(j, listener, "hostname")))
+			return true;
+	VALUE_FOR(rule, value_path(object, "spec.rules"))
+		if (has_failed_order(j, judge_text(j, rule, "host")))
+			return true;
+	return false;
+}
+
+/*
+ * The status is for administrators, since a provider's error may quote credentials. The Event has
+ * what the object's owner may read, and the status tells only whether that still holds.
+ */
+static void judge_askers(struct judge *j, const char *resource)
+{
+	JUDGE_FOR(object, j, resource) {
+		const struct value *event = judge_event_about(j, object, NULL, "CertificateFailed");
+
+		if (event != NULL && (judge_list(j, "acme") == NULL || has_failed_host(j, object)))
+			JUDGE(j, CertificateNotIssued, WARNING, health_name_object(j->a, object),
+			      "the order of a certificate for one of its hosts has failed", ADVICE,
+			      judge_text(j, event, "message"), .instance = "order");
+	}
+}
+
 void judge_acme(struct judge *j)
 {
+	static const char *const askers[] = { "ingresses", "gateways", "httproutes", "grpcroutes",
+					      "tlsroutes" };
 	const struct value status = read_status(j), *names = value_get(&status, "names"),
 			   *refused = value_get(&status, "refused");
 
@@ -74,4 +120,6 @@ void judge_acme(struct judge *j)
 		      arena_printf(j->a, "a host of the %s gets no certificate", kind),
 		      "change the host or the setting acme", why, why);
 	}
+	for (size_t i = 0; i < ARRAY_SIZE(askers); i++)
+		judge_askers(j, askers[i]);
 }

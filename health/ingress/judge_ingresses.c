@@ -5,11 +5,12 @@
  */
 #include <ctype.h>
 
+#include "api/machinery/cause/causes.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_guards.h"
 #include "api/machinery/tripod/ingress_options.h"
-#include "health/ingress/events_adapter.h"
+#include "base/cause/cause.h"
 #include "health/judge.h"
 
 /* For the paths of one Ingress, and again for its certificates. One mistake often repeats in all. */
@@ -320,31 +321,6 @@ static void judge_guards(struct judge *j, const struct value *ingress)
 	}
 }
 
-/* Only of well-known controllers, whose pods can be told by their names or images. */
-static bool lacks_controller(const struct judge *j, const struct value *class)
-{
-	static const char *const known[][2] = { { "nginx", "ingress" },
-						{ "traefik", "traefik" },
-						{ "kong", "kong" },
-						{ "contour", "contour" } };
-	const char *word = NULL;
-
-	for (size_t i = 0; i < ARRAY_SIZE(known); i++)
-		if (strstr(judge_text(j, class, "spec.controller"), known[i][0]) != NULL)
-			word = known[i][1];
-	if (word == NULL || !judge_knows_all_pods(j) || !judge_may_search(j))
-		return false;
-	VALUE_FOR(pod, judge_list(j, "pods")) {
-		scoped_free char *name = mem_text(metadata_name_bytes(pod));
-		scoped_free char *image = mem_text(
-			value_get_bytes(value_at(value_path(pod, "spec.containers"), 0), "image"));
-
-		if (strstr(name, word) != NULL || strstr(image, word) != NULL)
-			return false;
-	}
-	return true;
-}
-
 /* For one without an address. Other controllers need not publish theirs. */
 static void judge_class(struct judge *j, const struct value *ingress, bool is_ours)
 {
@@ -353,9 +329,8 @@ static void judge_class(struct judge *j, const struct value *ingress, bool is_ou
 			     .advice = "set 'ingressClassName: tripod'" };
 	struct explanation why = { "it has no class, and no IngressClass is the default",
 				   f.advice };
-	const struct value *object = judge_find(j, "ingressclasses", "", class);
 
-	if (!is_ours && object != NULL && !lacks_controller(j, object))
+	if (!is_ours && judge_find(j, "ingressclasses", "", class) != NULL)
 		return;
 	if (is_ours) {
 		why = (struct explanation){
@@ -365,9 +340,6 @@ static void judge_class(struct judge *j, const struct value *ingress, bool is_ou
 		f.check = CHECK_IngressWithoutProxy;
 		f.instance = FINDING_EVERY_NODE;
 		f.is_effect = judge_has_error(j, "Ingress") || judge_has_error(j, "node");
-	} else if (object != NULL) {
-		why.text = arena_printf(j->a, "no pod runs the controller of its IngressClass %s",
-					class);
 	} else if (class[0] != '\0') {
 		why.text = "its IngressClass does not exist";
 		f.detail = f.cause = class;
@@ -405,13 +377,11 @@ static void judge_certificates(struct judge *j, const struct value *ingress)
 			judge_tls(j, ingress, tls, are_rules_of_acme);
 }
 
-/* An issuer creates its Secret after the Ingress, and the event about the missing Secret stays. */
-static bool has_certificate_arrived(const struct judge *j, const struct value *event)
+/* These events outlast their cause, and other facts tell whether it still holds. */
+static bool is_judged_otherwise(const struct value *event)
 {
-	const struct bytes name = ingress_event_missing_secret(judge_text(j, event, "message"));
-
-	return value_get(value_get_key(value_get(j->facts, "secrets"), name), "certificate") !=
-	       NULL;
+	return cause_of_event(event) == CAUSE(ConfigSourceMissing) ||
+	       value_is(value_path(event, "source.component"), "acme-controller");
 }
 
 static void judge_ingress(struct judge *j, const struct value *ingress, struct value *owners)
@@ -427,8 +397,7 @@ static void judge_ingress(struct judge *j, const struct value *ingress, struct v
 	judge_certificates(j, ingress);
 	if (value_empty(value_path(ingress, "status.loadBalancer.ingress")))
 		judge_class(j, ingress, is_ours);
-	if (j->found.count == before && event != NULL && !has_certificate_arrived(j, event) &&
-	    !value_is(value_path(event, "source.component"), "acme-controller"))
+	if (j->found.count == before && event != NULL && !is_judged_otherwise(event))
 		report_ingress(j, ingress,
 			       (struct finding){ CHECK_IngressPartRefused,
 						 .text = "a part of it was refused recently",
@@ -479,7 +448,7 @@ static void report_route(struct judge *j, const struct value *route, const char 
 	      judge_describe(j,
 			     "correct its parentRefs, hostnames or backends, the Gateway's "
 			     "allowedRoutes, or add a ReferenceGrant",
-			     "httproute", route),
+			     j->effort->cursor->list->resource, route),
 	      detail, detail);
 }
 
@@ -511,6 +480,8 @@ static void judge_route(struct judge *j, const struct value *route)
 
 void judge_ingresses(struct judge *j)
 {
+	static const char *const routes[] = { "httproutes", "grpcroutes", "tlsroutes", "tcproutes",
+					      "udproutes" };
 	struct value owners = value_object();
 
 	index_protocols(j);
@@ -520,7 +491,8 @@ void judge_ingresses(struct judge *j)
 	JUDGE_FOR(gateway, j, "gateways")
 		if (judge_is_settled(j, gateway))
 			judge_gateway(j, gateway);
-	JUDGE_FOR(route, j, "httproutes")
-		if (judge_is_settled(j, route))
-			judge_route(j, route);
+	for (size_t i = 0; i < ARRAY_SIZE(routes); i++)
+		JUDGE_FOR(route, j, routes[i])
+			if (judge_is_settled(j, route))
+				judge_route(j, route);
 }

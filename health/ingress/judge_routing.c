@@ -180,56 +180,33 @@ void judge_routing(struct judge *j, const struct value *ingress)
 
 /* ---- answers ---- */
 
-#define OUTSIDE_RANGES                                                                             \
-	"their source is outside its allowed ranges",                                              \
-		"correct the ranges; behind a load balancer, list that in 'ingressProxies'"
-#define REDIRECT_LOOP                                                                              \
-	"its redirect to HTTPS loops if a proxy before the cluster ends TLS",                      \
-		"list that proxy in 'ingressProxies', or let it connect with HTTPS"
+#define RANGES_ADVICE                                                                              \
+	"check its source ranges; behind a load balancer, list that in 'ingressProxies'"
+#define LOOP_ADVICE "if a proxy before the cluster ends TLS, list that proxy in 'ingressProxies'"
 
-/* Anybody can cause a 4xx, so that counts only with an annotation that explains it. */
+/*
+ * The pods may send any status themselves, so these name no cause. Anybody can cause a 4xx, so that
+ * counts only with an annotation that could explain it.
+ */
 static const struct answer {
 	const char *code, *annotation; /* NULL: any Ingress or route. */
 	long long least;
-	struct explanation why;
+	const char *advice;
 } answers[] = {
-	{ "403", "whitelist-source-range", FAILURES_MIN, { OUTSIDE_RANGES } },
-	{ "403", "allowlist-source-range", FAILURES_MIN, { OUTSIDE_RANGES } },
-	{ "404",
-	  "rewrite-target",
-	  FAILURES_MIN,
-	  { "the pods do not know the path that its rewrite-target gives them",
-	    "correct the target" } },
-	{ "4xx",
-	  "proxy-body-size",
-	  FAILURES_MIN,
-	  { "their bodies may exceed its proxy-body-size", "raise that limit" } },
-	{ "429", NULL, FAILURES_MIN, { "they exceed a rate limit", "raise the limit" } },
-	{ "3xx", "ssl-redirect", REDIRECTS_MIN, { REDIRECT_LOOP } },
-	{ "3xx", "force-ssl-redirect", REDIRECTS_MIN, { REDIRECT_LOOP } },
-	{ "503",
-	  "auth-url",
-	  FAILURES_MIN,
-	  { "the server of its auth-url fails or is not reached",
-	    "repair it, and name a Service in full" } },
-	{ "503", "limit-rps", FAILURES_MIN, { "they exceed its limit-rps", "raise the limit" } },
-	{ "503", "limit-rpm", FAILURES_MIN, { "they exceed its limit-rpm", "raise the limit" } },
-	{ "503",
-	  NULL,
-	  FAILURES_MIN,
-	  { "the pods are not reached, or answer so themselves",
-	    "read its events, and the log of the pods" } },
-	{ "502",
-	  NULL,
-	  FAILURES_MIN,
-	  { "the pods close the connection, or speak another protocol",
-	    "check the port, and backend-protocol for gRPC or TLS" } },
-	{ "504",
-	  NULL,
-	  FAILURES_MIN,
-	  { "the pods do not answer within the proxy's timeout",
-	    "raise proxy-read-timeout, or find what they wait for" } },
-	{ "500", NULL, FAILURES_MIN, { "the application fails", "read the log of the pods" } },
+	{ "403", "whitelist-source-range", FAILURES_MIN, RANGES_ADVICE },
+	{ "403", "allowlist-source-range", FAILURES_MIN, RANGES_ADVICE },
+	{ "404", "rewrite-target", FAILURES_MIN, "check its rewrite-target" },
+	{ "4xx", "proxy-body-size", FAILURES_MIN, "check its proxy-body-size" },
+	{ "429", NULL, FAILURES_MIN, "check its rate limits, and those of the application" },
+	{ "3xx", "ssl-redirect", REDIRECTS_MIN, LOOP_ADVICE },
+	{ "3xx", "force-ssl-redirect", REDIRECTS_MIN, LOOP_ADVICE },
+	{ "503", "auth-url", FAILURES_MIN, "check the server of its auth-url, and the pods" },
+	{ "503", "limit-rps", FAILURES_MIN, "check its limit-rps, and the pods" },
+	{ "503", "limit-rpm", FAILURES_MIN, "check its limit-rpm, and the pods" },
+	{ "503", NULL, FAILURES_MIN, "read its events, and the log of the pods" },
+	{ "502", NULL, FAILURES_MIN, "check the port, and backend-protocol for gRPC or TLS" },
+	{ "504", NULL, FAILURES_MIN, "raise proxy-read-timeout, or find what the pods wait for" },
+	{ "500", NULL, FAILURES_MIN, "read the log of the pods" },
 };
 
 static bool has_sub_path(const struct value *ingress)
@@ -256,11 +233,8 @@ static const struct answer *find_answer(const struct judge *j, const struct valu
 					const struct value *counts)
 {
 	static const struct answer kept_prefix = {
-		"404",
-		NULL,
-		FAILURES_MIN,
-		{ "the pods get the whole path with its prefix, and do not know it",
-		  "strip the prefix with rewrite-target, or tell the application its base path" }
+		"404", NULL, FAILURES_MIN,
+		"if the pods do not expect the prefix of its path, strip that with rewrite-target"
 	};
 
 	for (const struct answer *a = answers; a < answers + ARRAY_SIZE(answers); a++) {
@@ -290,10 +264,9 @@ static void judge_answers(struct judge *j, const char *resource)
 
 		if (a != NULL && judge_is_settled(j, object))
 			JUDGE(j, RequestsFail, WARNING, name,
-			      arena_printf(j->a,
-					   "most requests of the last five minutes got %s: %s",
-					   a->code, a->why.text),
-			      judge_describe(j, a->why.advice, resource, object),
+			      arena_printf(j->a, "most requests of the last five minutes got %s",
+					   a->code),
+			      judge_describe(j, a->advice, resource, object),
 			      .is_effect = judge_is_blamed(j, resource, name));
 	}
 }

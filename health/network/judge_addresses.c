@@ -8,7 +8,6 @@
 #include "api/machinery/tripod/node_tunnel.h"
 #include "base/ip.h"
 #include "health/judge.h"
-#include "health/nodes/machine_adapter.h"
 
 /* ---- answers to ARP ---- */
 
@@ -233,20 +232,8 @@ static struct explanation explain_no_address(const struct judge *j, const struct
 		return (struct explanation){ ", since there is no LoadBalancerPool",
 					     "create one with free addresses of the nodes' subnet, "
 					     "or with 'nodeAddresses: true'" };
-	if (balancer_event_refuses_port(judge_text(j, judge_event(j, service), "message")))
-		return (struct explanation){
-			", since its port on the nodes is taken or not allowed",
-			"choose another port, or see 'spec.ports' of the LoadBalancerPool"
-		};
-	if (!value_empty(value_path(service, "spec.loadBalancerIP")))
-		return (struct explanation){
-			", since the one that it asks for is taken or in no pool",
-			"correct loadBalancerIP, or the pools; see 'kubectl get lbpool'"
-		};
-	return (struct explanation){
-		", since the pools that it may use have none left",
-		"add addresses to a LoadBalancerPool, or open one to it; see 'kubectl get lbpool'"
-	};
+	return (struct explanation){ "", "correct its loadBalancerIP or ports, or extend a "
+					 "LoadBalancerPool; see 'kubectl get lbpool'" };
 }
 
 void judge_balancers(struct judge *j)

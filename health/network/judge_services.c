@@ -308,18 +308,6 @@ static struct value list_declared_ports(const struct judge *j, const struct valu
 	return numbers;
 }
 
-/* Pods of two versions of one Deployment have different controllers, but the same containers. */
-static const struct value *find_stranger(const struct value *pods)
-{
-	const struct value *first = value_at(value_path(value_at(pods, 0), "spec.containers"), 0);
-
-	VALUE_FOR(pod, pods)
-		if (!value_same_text(first, value_at(value_path(pod, "spec.containers"), 0),
-				     "name"))
-			return pod;
-	return NULL;
-}
-
 /* For a Service whose endpoints somebody else writes. */
 static struct explanation explain_slices(const struct judge *j, const struct value *service,
 					 const struct value *wanted)
@@ -340,7 +328,7 @@ static struct explanation explain_refusal(const struct judge *j, const struct va
 					  int64_t number)
 {
 	const struct value pods = list_ready_pods(j, health_name_object(j->a, service));
-	const struct value *pod = value_at(&pods, 0), *stranger = find_stranger(&pods);
+	const struct value *pod = value_at(&pods, 0);
 	const struct value declared = list_declared_ports(j, pod);
 	const struct value *refusing = NULL;
 	struct explanation deaf;
@@ -352,13 +340,6 @@ static struct explanation explain_refusal(const struct judge *j, const struct va
 	target = value_int(judge_resolve_port(refusing, pod));
 	if (pod == NULL)
 		return explain_slices(j, service, refusing);
-	if (stranger != NULL)
-		return (struct explanation){
-			arena_printf(j->a,
-				     "it selects pods of different applications, such as %s and %s",
-				     metadata_name(j->a, pod), metadata_name(j->a, stranger)),
-			"narrow the selector"
-		};
 	deaf = judge_explain_deaf(j, pod, "TCP", target.integer);
 	if (deaf.text != NULL)
 		return deaf;
@@ -374,30 +355,6 @@ static struct explanation explain_refusal(const struct judge *j, const struct va
 			 "see in its log whether it listens at another port, or only on localhost",
 			 "nothing listens at its targetPort %lld on the address of a pod",
 			 (long long)target.integer);
-}
-
-/* Without registry and tag. */
-static struct bytes name_program(struct arena *a, const struct value *pod)
-{
-	const char *name = basename(
-		value_get_cstr(a, value_at(value_path(pod, "spec.containers"), 0), "image"));
-
-	return BYTES(name, strcspn(name, ":@"));
-}
-
-/* Canaries, and the roles of one program, have the same image or name of their container. */
-static void judge_mixture(struct judge *j, const struct value *service, const struct value *pods)
-{
-	const struct value *first = value_at(pods, 0), *stranger = find_stranger(pods);
-	struct finding f = { CHECK_ServiceMisdirected, .advice = "narrow the selector" };
-	scoped_arena a = { 0 };
-
-	if (stranger == NULL || bytes_eq(name_program(&a, first), name_program(&a, stranger)))
-		return;
-	f.text = arena_printf(
-		j->a, "different applications answer in turn, since it selects both %s and %s",
-		metadata_name(j->a, first), metadata_name(j->a, stranger));
-	report_service(j, service, f);
 }
 
 /* A probe may happen to reach a pod that listens, and none is sent for UDP. */
@@ -420,8 +377,6 @@ static void judge_listeners(struct judge *j, const struct value *service)
 		else if (judge_sockets(j, pod) != NULL && target != 0 && judge_is_settled(j, pod))
 			deaf = pod;
 	}
-	if (listening == pods.len && value_count(ports) == 1 && !is_headless)
-		judge_mixture(j, service, &pods);
 	if (deaf == NULL || is_headless)
 		return;
 	if (listening > 0)

@@ -6,6 +6,8 @@
 
 #include "base/cause/daemon_error.h"
 #include "base/cause/match.h"
+#include "base/crash/record.h"
+#include "daemon/config/layers.h"
 
 #define PART_NAME_MAX 40
 
@@ -119,16 +121,15 @@ const char *node_setup_take_item(struct arena *a, const char **rest, const char 
 /* The note has the problems first, and then the keys that wait. */
 const char *agent_note_read(const char *note, bool *ret_has_problems)
 {
-	static const char head[] = "pending until a restart: ";
-	const char *pending = strstr(note, head);
+	const char *pending = strstr(note, CONFIG_PENDING_NOTE);
 
 	*ret_has_problems = pending != note;
-	return pending != NULL ? pending + strlen(head) : NULL;
+	return pending != NULL ? pending + strlen(CONFIG_PENDING_NOTE) : NULL;
 }
 
 const char *set_aside_read_name(struct arena *a, const char *text)
 {
-	const char *end = strstr(text, " is set aside");
+	const char *end = strstr(text, SET_ASIDE_MARK);
 
 	return end != NULL ? arena_strndup(a, text, (size_t)(end - text)) : text;
 }
@@ -148,9 +149,4 @@ bool firewall_warning_blocks(struct arena *a, const struct value *warning, const
 		return false;
 	return strcmp(what, "udp") == 0 ? strstr(blocked, "/udp") != NULL
 					: has_word(a, blocked, what);
-}
-
-bool balancer_event_refuses_port(const char *message)
-{
-	return strstr(message, "cannot assign port ") != NULL;
 }

@@ -22,7 +22,5 @@ const char *agent_note_read(const char *note, bool *ret_has_problems);
 const char *set_aside_read_name(struct arena *a, const char *text);
 /* `warning`: of `tripod check`; `what`: "pods", "udp" or a port such as "80/tcp". */
 bool firewall_warning_blocks(struct arena *a, const struct value *warning, const char *what);
-/* For the message of a Service's Event, which has the format of MetalLB. */
-bool balancer_event_refuses_port(const char *message);
 
 #endif

@@ -67,9 +67,7 @@ static const struct value *find_spec(const struct value *pod, const struct value
 const struct value *judge_container_event(const struct judge *j, const struct value *pod,
 					  const struct value *c, const char *topic)
 {
-	scoped_free char *key = mem_printf("%.*s {%.*s} %s", BYTES_ARGS(metadata_uid_bytes(pod)),
-					   BYTES_ARGS(value_get_bytes(c, "name")), topic);
-	const struct value *event = value_get(&j->container_events, key);
+	const struct value *event = judge_event_about(j, pod, c, topic);
 
 	return judge_is_within(j, event, "lastTimestamp", EVENT_VALID_MS) ? event : NULL;
 }

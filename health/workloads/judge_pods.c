@@ -203,7 +203,8 @@ static void judge_unready(struct judge *j, const struct value *pod)
 	} else if (!judge_is_blamed(j, "node", judge_text(j, pod, "spec.nodeName"))) {
 		f = mention_probe(j, pod, f);
 		if (words[0] != '\0')
-			f.detail = arena_printf(j->a, "%s\nits log ends: %s", f.detail, words);
+			f.detail = arena_printf(j->a, "%s\na log of this workload ends: %s",
+						f.detail, words);
 	}
 	if (f.check == CHECK_PodNotReady && judge_may_search(j))
 		judge_references(j, pod);

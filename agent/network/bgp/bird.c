@@ -12,6 +12,7 @@
 
 #include <signal.h>
 
+#include "agent/network/bgp/bird_adapter.h"
 #include "base/closing.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
@@ -157,15 +158,11 @@ static void on_command_end(struct loop_process *p, const struct loop_process_end
 	complete_request(b, end->output);
 }
 
-/* birdc exits with 0 also when the configuration is refused. */
 static void on_configured(struct loop_process *p, const struct loop_process_end *end)
 {
-	static const char accepted[] =
-		"Reconfigur"; /* "Reconfigured", "Reconfiguration in progress" */
 	struct bird *b = container_of(p, struct bird, command);
 
-	if (end->exit_code != 0 ||
-	    memmem(end->output.data, end->output.len, accepted, strlen(accepted)) == NULL)
+	if (end->exit_code != 0 || !bird_accepts_configuration(end->output))
 		b->error = command_error("birdc", end);
 	complete_request(b, BYTES(NULL, 0));
 }

@@ -6,6 +6,8 @@ agent_network_bgp_libbgp_a_SOURCES = \
 	agent/network/bgp/bgp.h \
 	agent/network/bgp/bird.c \
 	agent/network/bgp/bird.h \
+	agent/network/bgp/bird_adapter.c \
+	agent/network/bgp/bird_adapter.h \
 	agent/network/bgp/bird_config.c \
 	agent/network/bgp/bird_config.h \
 	agent/network/bgp/peers.c \

@@ -12,6 +12,7 @@
 #include "net/tls/tls.h"
 #include "net/tls/tls_clients.h"
 #include "net/tls/tls_identity.h"
+#include "base/cause/cause.h"
 
 #define WAIT_MS 3000
 /* After a wait has timed out, so that new Secrets cannot hold back all routes. */
@@ -309,11 +310,18 @@ void ingress_certificates_problems(const struct ingress_certificates *c, const s
 				     "auth-tls-secret %s: %s; all requests are refused",
 				     row->clients, why);
 	for (size_t i = 0; i < row->tls_count; i++) {
-		why = explain_secret(c, &c->secrets.pems, row->tls[i].secret);
-		if (why != NULL && !is_needless(c, issued, &row->tls[i]))
-			ingress_problems_add(problems, row, "InvalidSecret",
-					     "the certificate in %s is not used: %s",
-					     row->tls[i].secret, why);
+		const char *key = row->tls[i].secret;
+		struct ingress_problem *problem;
+		const struct secret *s;
+
+		why = explain_secret(c, &c->secrets.pems, key);
+		if (why == NULL || is_needless(c, issued, &row->tls[i]))
+			continue;
+		s = map_get(&c->watched, BYTES_STR(key));
+		problem = ingress_problems_add(problems, row, "InvalidSecret",
+					       "the certificate in %s is not used: %s", key, why);
+		if (problem != NULL && s->error == NULL)
+			problem->cause = CAUSE(ConfigSourceMissing);
 	}
 }
 

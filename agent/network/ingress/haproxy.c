@@ -32,6 +32,7 @@
 
 #include "agent/storage/disk/remove.h"
 #include "agent/network/ingress/haproxy.h"
+#include "agent/network/ingress/haproxy_adapter.h"
 #include "agent/network/ingress/live/draining.h"
 #include "agent/network/ingress/user.h"
 #include "base/limits.h"
@@ -453,25 +454,17 @@ static void probe_lua(struct haproxy *h)
 
 static void start_process(struct haproxy *h, bool take_sockets);
 
-/* HAProxy's first alert, or else its output, without the parts that differ each time: "[ALERT] (123) : ". */
 static struct err *output_error(enum err_code code, const struct loop_process_end *end)
 {
-	scoped_free char *output = mem_text(end->output);
-	const char *alert = strstr(output, "[ALERT]"),
-		   *text = alert == NULL ? NULL : strstr(alert, " : ");
-
 	if (end->timed_out)
 		return err_new(ERR_TIMEOUT, "haproxy was not ready within %d s", START_MS / 1000);
 	if (end->exit_code < 0)
 		return err_new(code, "haproxy was ended by signal %d", end->signal);
-	text = text == NULL ? output : text + strlen(" : ");
-	return err_new(code, "haproxy: %.*s",
-		       (int)min(strcspn(text, alert == NULL ? "" : "\n"), 2000), text);
+	return haproxy_output_error(code, end->output);
 }
 
 static void on_started(struct loop_process *p, const struct loop_process_end *end)
 {
-	static const char no_sockets[] = "Failed to get the sockets";
 	struct haproxy *h = container_of(p, struct haproxy, process);
 
 	if (end->exit_code == 0) {
@@ -481,8 +474,7 @@ static void on_started(struct loop_process *p, const struct loop_process_end *en
 			return;
 		}
 		h->error = err_new(ERR_UNAVAILABLE, "haproxy exited after its start");
-	} else if (end->output.len > 0 && memmem(end->output.data, end->output.len, no_sockets,
-						 strlen(no_sockets)) != NULL) {
+	} else if (haproxy_output_lacks_sockets(end->output)) {
 		start_process(h, false);
 		return;
 	} else {

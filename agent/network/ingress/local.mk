@@ -44,6 +44,8 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/guards/table.h \
 	agent/network/ingress/haproxy.c \
 	agent/network/ingress/haproxy.h \
+	agent/network/ingress/haproxy_adapter.c \
+	agent/network/ingress/haproxy_adapter.h \
 	agent/network/ingress/headers.c \
 	agent/network/ingress/headers.h \
 	agent/network/ingress/hosts.c \

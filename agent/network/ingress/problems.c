@@ -16,8 +16,9 @@ void ingress_problems_deinit(struct ingress_problems *p)
 	map_deinit(&p->counts);
 }
 
-void ingress_problems_add(struct ingress_problems *p, const struct ingress_row *row,
-			  const char *reason, const char *format, ...)
+struct ingress_problem *ingress_problems_add(struct ingress_problems *p,
+					     const struct ingress_row *row, const char *reason,
+					     const char *format, ...)
 {
 	size_t *count = map_get(&p->counts, row->key);
 	char message[MESSAGE_BYTES];
@@ -28,7 +29,7 @@ void ingress_problems_add(struct ingress_problems *p, const struct ingress_row *
 		map_set(&p->counts, row->key, count);
 	}
 	if (++*count > PROBLEMS_MAX)
-		return;
+		return NULL;
 	va_start(arguments, format);
 	vsnprintf(message, sizeof(message), format, arguments);
 	va_end(arguments);
@@ -38,5 +39,6 @@ void ingress_problems_add(struct ingress_problems *p, const struct ingress_row *
 			*c = '?';
 	if ((p->count & (p->count - 1)) == 0)
 		ARRAY_RESIZE(p->items, 2 * (p->count + 1));
-	p->items[p->count++] = (struct ingress_problem){ row, reason, arena_strdup(p->a, message) };
+	p->items[p->count] = (struct ingress_problem){ row, reason, arena_strdup(p->a, message) };
+	return &p->items[p->count++];
 }

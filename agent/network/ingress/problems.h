@@ -8,6 +8,7 @@
 struct ingress_problem {
 	const struct ingress_row *row;
 	const char *reason, *message; /* Of an event. */
+	const struct cause *cause;    /* May be NULL. */
 };
 
 /* Zeroed but for the arena: none. */
@@ -18,8 +19,9 @@ struct ingress_problems {
 	struct map counts; /* Key of an Ingress -> the number of its problems. */
 };
 void ingress_problems_deinit(struct ingress_problems *p);
-/* Keeps only the first few of each Ingress. */
-void ingress_problems_add(struct ingress_problems *p, const struct ingress_row *row,
-			  const char *reason, const char *format, ...) PRINTF_LIKE(4, 5);
+/* Keeps only the first few of each Ingress. Returns the item, until the next call; or NULL. */
+struct ingress_problem *ingress_problems_add(struct ingress_problems *p,
+					     const struct ingress_row *row, const char *reason,
+					     const char *format, ...) PRINTF_LIKE(4, 5);
 
 #endif

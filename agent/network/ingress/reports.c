@@ -31,7 +31,7 @@ static void emit_problem(struct ingress_reports *r, const struct ingress_problem
 		 LOG_STR("why", p->message));
 	if (r->events == NULL)
 		r->events = events_open(r->client, r->clock, "tripod-ingress", r->node);
-	events_emit(r->events, &about, EVENT_WARNING, p->reason, p->message);
+	events_emit_because(r->events, &about, EVENT_WARNING, p->reason, p->message, p->cause);
 }
 
 void ingress_reports_update(struct ingress_reports *r, const struct ingress_problems *problems)

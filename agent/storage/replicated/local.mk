@@ -14,7 +14,7 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/kernel/data_map.c \
 	agent/storage/replicated/kernel/devices.c \
 	agent/storage/replicated/kernel/fabric.c \
-	agent/storage/replicated/kernel/file_system.c \
+	agent/storage/replicated/kernel/file_system_adapter.c \
 	agent/storage/replicated/kernel/fill.c \
 	agent/storage/replicated/kernel/gate.c \
 	agent/storage/replicated/kernel/jobs.c \

@@ -55,14 +55,9 @@ void name_ip(struct field_errors *errors, const char *path, struct bytes name, b
 void name_path_segment(struct field_errors *errors, const char *path, struct bytes name,
 		       bool prefix)
 {
-	struct format_messages m;
-
-	format_check(errors->arena, FORMAT_PATH_SEGMENT, name, &m);
-	for (size_t i = 0; i < m.count; i++) {
-		/* generateName may be "." or "..", since the server appends a suffix. */
-		if (!prefix || strncmp(m.items[i], "may not be", 10) != 0)
-			field_invalid_text(errors, path, name, "%s", m.items[i]);
-	}
+	/* generateName may be "." or "..", since the server appends a suffix. */
+	if (!prefix || (!bytes_eq_str(name, ".") && !bytes_eq_str(name, "..")))
+		check_name(errors, path, name, false, FORMAT_PATH_SEGMENT);
 }
 
 /* ---- labels and annotations ---- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Claims of pods: directories, devices, disks and exports. Needs root. */
 #include "agent/storage/disk/device.h"
+#include "agent/storage/disk/mount_adapter.h"
 #include "agent/storage/volume/volume_holder.h"
 #include "base/os/file.h"
 #include "tests/unit/agent/volume_run.h"
@@ -917,4 +918,19 @@ TEST(volumes, an_ephemeral_volume_uses_the_claim_of_its_pod)
 	CHECK_OK(r.error);
 	CHECK_STR(mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m), test_dir());
 	finish_test(&r);
+}
+
+TEST(volumes, failures_of_mount_have_causes)
+{
+	static const char *const rows[][2] = {
+		{ "mount: /v: unknown filesystem type 'nfs'.", "MountHelperMissing" },
+		{ "mount.nfs: access denied by server while mounting s:/x", "ExportDenied" },
+		{ "mount.nfs4: Connection timed out", "ExportUnreachable" },
+		{ "mount.nfs: Failed to resolve server s: Name or service not known",
+		  "ExportUnreachable" },
+		{ "mount.nfs: mounting denied:/refused failed", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		CHECK_STR(cause_name(disk_export_cause(rows[i][0])), rows[i][1]);
 }

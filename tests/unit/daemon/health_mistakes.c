@@ -160,11 +160,12 @@ TEST(health, names_ports_that_nodes_do_not_give)
 		"{expectedPods: 1, desiredHealthy: 1}}]" node)
 #define CORDONED                                                                                   \
 	", nodes: [{metadata: {name: a}, spec: {unschedulable: true}, " IS("Ready", "True") "}]"
-#define REFUSED_CERTIFICATE(why, secret)                                                           \
+#define REFUSED_CERTIFICATE(cause, secret)                                                         \
 	"secrets: {s/c: {" secret "}}, objects: {ingresses: [{" X                                  \
+	"spec: {tls: [{secretName: c}]}, "                                                         \
 	"status: {loadBalancer: {ingress: [{ip: 10.0.0.1}]}}}], events: [{type: Warning, "         \
 	"involvedObject: {uid: x}, lastTimestamp: " LATELY                                         \
-	", message: 'the certificate in s/c is not used: " why "'}]}"
+	", metadata: {annotations: {tripod.io/cause: '" cause "'}}}]}"
 
 TEST(health, accepts_the_usual_states_of_operators)
 {
@@ -172,11 +173,10 @@ TEST(health, accepts_the_usual_states_of_operators)
 		{ OPERATORS_BUDGET(""), "" },
 		{ "machines: [{name: a}], " OPERATORS_BUDGET(CORDONED),
 		  "warning node a; warning workload s/x", "never allows" },
-		{ REFUSED_CERTIFICATE("it does not exist", "certificate: {}"), "" },
-		{ REFUSED_CERTIFICATE("it does not exist", "missing: true"),
+		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "certificate: {}"), "" },
+		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "missing: true"),
 		  "warning Ingress s/x" },
-		{ REFUSED_CERTIFICATE("its key is weak", "certificate: {}"),
-		  "warning Ingress s/x" },
+		{ REFUSED_CERTIFICATE("", "certificate: {}"), "warning Ingress s/x" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));

@@ -373,6 +373,9 @@ static const struct health_case services[] = {
 	{ OBJECTS("gateways: [], httproutes: [{" META(
 		  OLD) "spec: {parentRefs: [{kind: Gateway, name: g}]}}]"),
 	  "warning Gateway s/x", "s/g does not" },
+	{ OBJECTS("tcproutes: [{" META(
+		  OLD) "status: {parents: [{conditions: [{type: Accepted, status: 'False'}]}]}}]"),
+	  "warning Gateway s/x", "tcproutes" },
 	{ OBJECTS("httproutes: [{" META(OLD) "status: {parents: [{conditions: [{type: "
 					     "ResolvedRefs, status: 'False', reason: R}]}]}}]"),
 	  "warning Gateway s/x" },

@@ -128,7 +128,7 @@ TEST(health, explains_probes_and_only_quotes_logs)
 		{ EXITS("137", EVENT("FailedPostStartHook", NO_CAUSE, "")), FOUND, "hook fails" },
 		{ UNREADY("") LISTENS("127.0.0.1"), FOUND, "only on localhost" },
 		{ UNREADY("host: 127.0.0.1") LISTENS("127.0.0.1"), FOUND, "probe's port\"" },
-		{ UNREADY("") LOG, FOUND, "its log ends: no such host" },
+		{ UNREADY("") LOG, FOUND, "workload ends: no such host" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));

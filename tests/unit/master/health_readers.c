@@ -26,6 +26,12 @@
 				 "containerStatuses: [{name: c, state: {waiting: {reason: "        \
 				 "CrashLoopBackOff}}, lastState: {terminated: {exitCode: 1}}}]}},"
 #define LOGGED(pods, line) "objects: {pods: [" pods "]}, logs: {u: 'error: " line "'}"
+#define ORDERED(error)                                                                             \
+	"objects: {acme: [{data: {status.json: '{\"names\": {\"h\": {\"used\": true, \"error\": "  \
+	"\"" error "\"}}}'}}], events: [{metadata: {namespace: shop}, type: Warning, reason: "     \
+		   "CertificateFailed, message: public, involvedObject: {uid: shopsite}}], "       \
+		   "httproutes: [{" META("shop", "site", "") "spec: {hostnames: [h]}}]}"
+#define ROUTES "httproutes.gateway.networking.k8s.io "
 
 struct reader_case {
 	const char *facts, *rights;
@@ -107,6 +113,8 @@ TEST(health, readers_learn_only_what_they_may_read)
 		{ volume, VIEW "persistentvolumeclaims ", "no node with a current copy" },
 		{ volume, VIEW "persistentvolumeclaims ", "no recent backup" },
 		{ event, VIEW, "the warning PortInUse", "services", "web" },
+		{ ORDERED("private"), VIEW ROUTES, "public" },
+		{ ORDERED(""), VIEW ROUTES, none },
 		{ tls, EDIT, "shop/tls does not exist" },
 		{ near_miss, EDIT, "the Service web does not exist" },
 		{ rivals, EDIT, "fails the check IngressPartRefused" },
