@@ -8,11 +8,11 @@
 #include "agent/network/ingress/certificates.h"
 
 #include "api/machinery/codec/codec.h"
+#include "base/cause/cause.h"
 #include "net/tls/pki.h"
 #include "net/tls/tls.h"
 #include "net/tls/tls_clients.h"
 #include "net/tls/tls_identity.h"
-#include "base/cause/cause.h"
 
 #define WAIT_MS 3000
 /* After a wait has timed out, so that new Secrets cannot hold back all routes. */

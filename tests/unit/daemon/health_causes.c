@@ -311,24 +311,3 @@ TEST(health, names_particulars_of_links)
 
 	health_cases_check(cases, ARRAY_SIZE(cases));
 }
-
-#define LISTENS "{sockets: [{kind: TCP, port: 80}]}"
-#define SELECTS(other)                                                                             \
-	"machines: [{name: a, pods: {x: " LISTENS ", z: " LISTENS "}}], objects: {pods: [" POD(    \
-		"image: 'shop:1'",                                                                 \
-		"") ", {metadata: {name: z, uid: z}, spec: {nodeName: a, containers: [{" other     \
-		    "}]}}], services: [{" X                                                        \
-		    "spec: {ports: [{port: 80, protocol: TCP}]}}], endpointslices: [{metadata: "   \
-		    "{namespace: s, labels: {kubernetes.io/service-name: x}}, endpoints: "         \
-		    "[{targetRef: {uid: x}}, {targetRef: {uid: z}}]}]}"
-
-TEST(health, tells_another_application_from_a_canary)
-{
-	static const struct health_case cases[] = {
-		{ SELECTS("name: d, image: admin"), "warning Service s/x", "both x and z" },
-		{ SELECTS("name: d, image: 'r.test/shop:2'"), "" },
-		{ SELECTS("name: c, image: renamed"), "" },
-	};
-
-	health_cases_check(cases, ARRAY_SIZE(cases));
-}

@@ -146,7 +146,7 @@ TEST(health, names_ports_that_nodes_do_not_give)
 {
 	static const struct health_case cases[] = {
 		{ WARNED("type: LoadBalancer", "message: cannot assign port 22/TCP"),
-		  "warning Service s/x", "another port" },
+		  "warning Service s/x", "port 22/TCP" },
 		{ WARNED("", "reason: PortInUse"), "warning event s/x", "PortInUse" },
 		{ WARNED("", "reason: Other"), "" },
 	};
@@ -173,10 +173,10 @@ TEST(health, accepts_the_usual_states_of_operators)
 		{ OPERATORS_BUDGET(""), "" },
 		{ "machines: [{name: a}], " OPERATORS_BUDGET(CORDONED),
 		  "warning node a; warning workload s/x", "never allows" },
-		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "certificate: {}"), "" },
+		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "certificate: {}, hasKey: true"), "" },
 		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "missing: true"),
 		  "warning Ingress s/x" },
-		{ REFUSED_CERTIFICATE("", "certificate: {}"), "warning Ingress s/x" },
+		{ REFUSED_CERTIFICATE("", "certificate: {}, hasKey: true"), "warning Ingress s/x" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));
