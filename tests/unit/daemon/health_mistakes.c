@@ -173,10 +173,13 @@ TEST(health, accepts_the_usual_states_of_operators)
 		{ OPERATORS_BUDGET(""), "" },
 		{ "machines: [{name: a}], " OPERATORS_BUDGET(CORDONED),
 		  "warning node a; warning workload s/x", "never allows" },
-		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "certificate: {}, hasKey: true"), "" },
+		{ REFUSED_CERTIFICATE("ConfigSourceMissing",
+				      "certificate: {endsS: 4000000000}, hasKey: true"),
+		  "" },
 		{ REFUSED_CERTIFICATE("ConfigSourceMissing", "missing: true"),
 		  "warning Ingress s/x" },
-		{ REFUSED_CERTIFICATE("", "certificate: {}, hasKey: true"), "warning Ingress s/x" },
+		{ REFUSED_CERTIFICATE("", "certificate: {endsS: 4000000000}, hasKey: true"),
+		  "warning Ingress s/x" },
 	};
 
 	health_cases_check(cases, ARRAY_SIZE(cases));
