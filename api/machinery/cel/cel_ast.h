@@ -187,6 +187,9 @@ bool cel_is_by_domain(const struct cel_value *map);
 struct cel_value cel_quantity_of(struct cel_run *run, struct bytes text);
 struct cel_value cel_semver_of(struct cel_run *run, struct bytes text);
 
+/* Like the function string(), but also for null and types. */
+struct cel_value cel_to_string(struct cel_run *run, const struct cel_value *v);
+
 struct cel_value cel_no_overload(void);
 /* Adds to the cost. Returns false if the budget is exceeded; the evaluation must then end. */
 bool cel_spend(struct cel_run *run, uint64_t cost);
@@ -263,6 +266,7 @@ void cel_items_close(struct cel_items *x);
 /* Returns -1, 0 or 1; 2: not comparable. */
 int cel_compare(const struct cel_value *a, const struct cel_value *b);
 const char *cel_kind_name(const struct cel_value *v); /* "int", "list" */
+const char *cel_type_name(const struct cel_type *t);  /* The same for the value of type(). */
 struct cel_value cel_sort(struct cel_run *run, const struct cel_value *list,
 			  const struct cel_value *keys); /* Sorts by the corresponding keys. */
 size_t cel_characters(struct bytes text);                /* Counts code points. */

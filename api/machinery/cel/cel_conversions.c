@@ -21,9 +21,12 @@ static struct cel_value out_of_range(const char *text)
 	return (struct cel_value){ .kind = CEL_ERROR, .text = text };
 }
 
+/* Empty if a NUL would hide the rest of the text from the parser of a number. */
 static const char *text_of(struct cel_run *run, const struct cel_value *v)
 {
-	return arena_strndup(run->arena, v->text, v->len);
+	const char *text = arena_strndup(run->arena, v->text, v->len);
+
+	return strlen(text) == v->len ? text : "";
 }
 
 static struct cel_value parse_error(struct cel_run *run, const char *function,
@@ -185,10 +188,8 @@ static const char *timestamp_text(struct cel_run *run, const struct cel_value *v
 	return arena_printf(run->arena, "%.*s.%sZ", (int)len - 1, text, nanos);
 }
 
-static struct cel_value to_string(struct cel_run *run, const struct cel_node *n,
-				  const struct cel_value *args, size_t count)
+struct cel_value cel_to_string(struct cel_run *run, const struct cel_value *v)
 {
-	const struct cel_value *v = &args[0];
 	struct cel_value s = *v;
 
 	if (!cel_spend(run, v->kind == CEL_STRING || v->kind == CEL_BYTES ? v->len / TEXT_PART : 0))
@@ -210,11 +211,21 @@ static struct cel_value to_string(struct cel_run *run, const struct cel_node *n,
 		return cel_text(duration_text(run, v->integer));
 	case CEL_TIMESTAMP:
 		return cel_text(timestamp_text(run, v));
+	case CEL_NULL:
+		return cel_text("null");
+	case CEL_TYPE:
+		return cel_text(cel_type_name(v->type));
 	case CEL_OPAQUE:
 		return cel_text(cel_opaque_text(run, v));
 	default:
 		return no_conversion(run, v, "string");
 	}
+}
+
+static struct cel_value to_string(struct cel_run *run, const struct cel_node *n,
+				  const struct cel_value *args, size_t count)
+{
+	return cel_to_string(run, &args[0]);
 }
 
 static struct cel_value to_duration(struct cel_run *run, const struct cel_node *n,
@@ -283,8 +294,9 @@ static bool is_zero(const struct cel_value *v)
 	case CEL_LIST:
 	case CEL_MAP:
 	case CEL_OBJECT:
-	case CEL_OPTIONAL:
 		return v->len == 0;
+	case CEL_TIMESTAMP:
+		return v->integer == TIMESTAMP_ZERO_SECONDS && v->len == 0;
 	default:
 		return false;
 	}
@@ -314,14 +326,6 @@ static struct cel_value has_value(struct cel_run *run, const struct cel_node *n,
 				  const struct cel_value *args, size_t count)
 {
 	return cel_from_bool(args[0].len != 0);
-}
-
-static struct cel_value choose_optional(struct cel_run *run, const struct cel_node *n,
-					const struct cel_value *args, size_t count)
-{
-	if (args[0].len == 0)
-		return args[1];
-	return strcmp(n->name, "or") == 0 ? args[0] : args[0].items[0];
 }
 
 static struct cel_value unwrap_optionals(struct cel_run *run, const struct cel_node *n,
@@ -358,8 +362,8 @@ const struct cel_function cel_conversions[] = {
 	{ "optional.none", "OA()", optional_none },
 	{ "value", ".A(OA)", optional_value },
 	{ "hasValue", ".b(OA)", has_value },
-	{ "or", ".OA(OAOA)", choose_optional },
-	{ "orValue", ".A(OAA)", choose_optional },
+	{ "or", ".OA(OAOA)", NULL },
+	{ "orValue", ".A(OAA)", NULL },
 	{ "optional.unwrap", "LA(LOA)", unwrap_optionals },
 	{ "unwrapOpt", ".LA(LOA)", unwrap_optionals },
 	{ NULL, NULL, NULL },

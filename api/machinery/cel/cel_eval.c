@@ -58,7 +58,7 @@ static struct cel_value has_field(struct cel_run *run, const struct cel_node *n)
 	}
 	if (v.kind == CEL_ERROR)
 		return v;
-	if (v.kind != CEL_MAP && v.kind != CEL_OBJECT)
+	if (v.kind == CEL_LIST) /* For cel-go, null and scalars merely lack every field. */
 		return cel_no_overload();
 	v = select_from(run, v, n->name, &found);
 	return cel_from_bool(found);
@@ -77,7 +77,7 @@ static struct cel_value select_optional(struct cel_run *run, const struct cel_no
 	}
 	if (v.kind == CEL_ERROR)
 		return v;
-	if (v.kind != CEL_MAP && v.kind != CEL_OBJECT)
+	if (v.kind == CEL_LIST)
 		return cel_no_overload();
 	v = select_from(run, v, n->args[1]->literal.text, &found);
 	return found ? cel_some(run, v) : cel_none();
@@ -112,6 +112,20 @@ static struct cel_value eval_conditional(struct cel_run *run, const struct cel_n
 	if (v.kind != CEL_BOOL)
 		return cel_no_overload();
 	return eval_node(run, n->args[v.boolean ? 1 : 2]);
+}
+
+/* x.or(y) and x.orValue(y): y may fail if x has a value. */
+static struct cel_value eval_alternative(struct cel_run *run, const struct cel_node *n)
+{
+	struct cel_value v = eval_node(run, n->args[0]);
+
+	if (v.kind == CEL_ERROR)
+		return v;
+	if (v.kind != CEL_OPTIONAL)
+		return cel_no_overload();
+	if (v.len == 0)
+		return eval_node(run, n->args[1]);
+	return strcmp(n->name, "or") == 0 ? v : v.items[0];
 }
 
 /* Matches a value against one type of a signature (struct cel_function) and advances *at. */
@@ -189,9 +203,11 @@ static struct cel_value eval_call(struct cel_run *run, const struct cel_node *n)
 			return eval_logic(run, n, false);
 		case '|':
 			return eval_logic(run, n, true);
-		default:
+		case '?':
 			return n->name[2] == '.' ? select_optional(run, n)
 						 : eval_conditional(run, n);
+		default:
+			return eval_alternative(run, n);
 		}
 	}
 	for (uint32_t i = 0; i < n->arg_count; i++) {
@@ -242,6 +258,22 @@ static struct cel_value map_of(const struct cel_value *items, size_t count)
 	return (struct cel_value){ .kind = CEL_MAP, .len = (uint32_t)count, .items = items };
 }
 
+/* Returns the number of entries that are left. In cel-go, 1 and 1u are two keys. */
+static size_t remove_entry(struct cel_run *run, struct cel_value *items, size_t count,
+			   const struct cel_value *key)
+{
+	for (size_t i = 0; i < count; i++) {
+		struct cel_value *entry = &items[2 * i];
+
+		if (entry->kind == key->kind && cel_equal(run, entry, key)) {
+			memmove(entry, entry + 2, 2 * (count - i - 1) * sizeof(*entry));
+			return count - 1;
+		}
+	}
+	return count;
+}
+
+/* The last entry of a key counts, as in cel-go, although cel-spec asks for an error. */
 static struct cel_value make_map(struct cel_run *run, const struct cel_node *n)
 {
 	struct cel_value *items = arena_alloc(run->arena, (n->arg_count + 1) * sizeof(*items));
@@ -250,18 +282,19 @@ static struct cel_value make_map(struct cel_run *run, const struct cel_node *n)
 	if (!cel_spend(run, MAP_COST))
 		return cel_out_of_budget();
 	for (uint32_t i = 0; i < n->arg_count; i += 2) {
-		struct cel_value *key = &items[2 * count], *v = key + 1, old;
+		struct cel_value key = eval_node(run, n->args[i]), v, old;
 		const struct cel_value so_far = map_of(items, count);
 
-		*key = eval_node(run, n->args[i]);
-		if (key->kind == CEL_ERROR)
-			return *key;
-		if (!eval_element(run, n, i + 1, v))
+		if (key.kind == CEL_ERROR)
+			return key;
+		if (cel_lookup(run, &so_far, &key, &old))
+			count = remove_entry(run, items, count, &key);
+		if (!eval_element(run, n, i + 1, &v))
 			continue;
-		if (v->kind == CEL_ERROR)
-			return *v;
-		if (cel_lookup(run, &so_far, key, &old))
-			return cel_failure(run, "Failed with repeated key");
+		if (v.kind == CEL_ERROR)
+			return v;
+		items[2 * count] = key;
+		items[2 * count + 1] = v;
 		count++;
 	}
 	return map_of(items, count);

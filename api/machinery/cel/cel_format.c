@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: string.format() of cel-go, with the verbs %s %d %f %e %b %x %X %o. Numbers are formatted as
- * by printf, with a limit on the precision. */
+/* step: string.format() of cel-go, with the verbs %s %d %f %e %b %x %X %o. In the version that
+ * Kubernetes selects, %f and %e write American English: 1,234.50. The precision has a limit. */
 #include "api/machinery/cel/cel_format.h"
+
+#include <float.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "api/machinery/cel/cel_ast.h"
 #include "api/machinery/status.h"
@@ -13,10 +18,7 @@
 
 static const char *add_plain(struct cel_run *run, const struct cel_value *v, struct buf *out)
 {
-	static const char name[] = "string";
-	const struct cel_function *f = cel_function_find(name);
-	const struct cel_node n = { .name = name };
-	struct cel_value s = f->call(run, &n, v, 1);
+	const struct cel_value s = cel_to_string(run, v);
 
 	if (s.kind != CEL_STRING)
 		return s.text;
@@ -27,32 +29,64 @@ static const char *add_plain(struct cel_run *run, const struct cel_value *v, str
 static const char *add_inner(struct cel_run *run, const struct cel_value *v, struct buf *out,
 			     int depth);
 
-static const char *add_items(struct cel_run *run, const struct cel_value *v, struct buf *out,
-			     int depth)
+static const char *add_list(struct cel_run *run, const struct cel_value *v, struct buf *out,
+			    int depth)
 {
-	bool map = v->kind == CEL_MAP;
+	const char *wrong = NULL;
 
-	buf_add_byte(out, map ? '{' : '[');
-	for (size_t i = 0; i < v->len; i++) {
-		struct cel_value key, item;
-		const char *wrong;
+	buf_add_byte(out, '[');
+	for (size_t i = 0; i < v->len && wrong == NULL; i++) {
+		const struct cel_value item = cel_item(run, v, i);
 
 		if (!cel_spend(run, 1))
 			return cel_out_of_budget().text;
-		item = map ? cel_entry(run, v, i, &key) : cel_item(run, v, i);
 		if (i > 0)
 			buf_add_str(out, ", ");
-		wrong = map ? add_inner(run, &key, out, depth + 1) : NULL;
-		if (wrong != NULL)
-			return wrong;
-		if (map)
-			buf_add_byte(out, ':');
 		wrong = add_inner(run, &item, out, depth + 1);
+	}
+	buf_add_byte(out, ']');
+	return wrong;
+}
+
+struct entry {
+	const char *key; /* As it is written. */
+	struct cel_value value;
+};
+
+static int compare_entries(const void *a, const void *b)
+{
+	const struct entry *x = a, *y = b;
+
+	return strcmp(x->key, y->key);
+}
+
+static const char *add_map(struct cel_run *run, const struct cel_value *v, struct buf *out,
+			   int depth)
+{
+	const char *wrong = NULL;
+	struct entry *entries;
+
+	if (!cel_spend(run, v->len))
+		return cel_out_of_budget().text;
+	entries = arena_alloc(run->arena, (v->len + 1) * sizeof(*entries));
+	for (size_t i = 0; i < v->len; i++) {
+		scoped_buf text = { 0 };
+		struct cel_value key;
+
+		entries[i].value = cel_entry(run, v, i, &key);
+		wrong = add_inner(run, &key, &text, depth + 1);
 		if (wrong != NULL)
 			return wrong;
+		entries[i].key = arena_text(run->arena, buf_bytes(&text));
 	}
-	buf_add_byte(out, map ? '}' : ']');
-	return NULL;
+	qsort(entries, v->len, sizeof(*entries), compare_entries);
+	buf_add_byte(out, '{');
+	for (size_t i = 0; i < v->len && wrong == NULL; i++) {
+		buf_printf(out, "%s%s:", i > 0 ? ", " : "", entries[i].key);
+		wrong = add_inner(run, &entries[i].value, out, depth + 1);
+	}
+	buf_add_byte(out, '}');
+	return wrong;
 }
 
 /* Formats a value as a CEL literal. */
@@ -65,19 +99,23 @@ static const char *add_inner(struct cel_run *run, const struct cel_value *v, str
 		return "values are nested too deeply";
 	switch (v->kind) {
 	case CEL_STRING:
+	case CEL_BYTES:
 		if (!cel_spend(run, v->len / TEXT_PART))
 			return cel_out_of_budget().text;
+		if (v->kind == CEL_BYTES)
+			buf_add_byte(out, 'b');
 		buf_add_str(out, go_quoted(run->arena, cel_bytes_of(v)));
 		return NULL;
-	case CEL_NULL:
-		buf_add_str(out, "null");
-		return NULL;
 	case CEL_DOUBLE:
-		buf_printf(out, "%.*f", PRECISION, v->number);
+		if (isfinite(v->number))
+			buf_printf(out, "%.*f", PRECISION, v->number);
+		else
+			buf_printf(out, "\"%s\"", cel_to_string(run, v).text);
 		return NULL;
 	case CEL_LIST:
+		return add_list(run, v, out, depth);
 	case CEL_MAP:
-		return add_items(run, v, out, depth);
+		return add_map(run, v, out, depth);
 	case CEL_TIMESTAMP:
 	case CEL_DURATION:
 		buf_add_str(out, v->kind == CEL_DURATION ? "duration(\"" : "timestamp(\"");
@@ -118,6 +156,59 @@ static const char *add_integer(struct cel_run *run, const struct cel_value *v, c
 	return NULL;
 }
 
+static void add_fixed(double magnitude, int precision, struct buf *out)
+{
+	char text[DBL_MAX_10_EXP + PRECISION_MAX + sizeof("1.")];
+	size_t whole;
+
+	snprintf(text, sizeof(text), "%.*f", precision, magnitude);
+	whole = strcspn(text, ".");
+	for (size_t i = 0; i < whole; i++) {
+		if (i > 0 && (whole - i) % 3 == 0)
+			buf_add_byte(out, ',');
+		buf_add_byte(out, (uint8_t)text[i]);
+	}
+	buf_add_str(out, text + whole);
+}
+
+/* With a multiplication sign, and the exponent in superscript. */
+static void add_scientific(double magnitude, struct buf *out)
+{
+	static const char *const raised[] = { "\u2070", "\u00b9", "\u00b2", "\u00b3", "\u2074",
+					      "\u2075", "\u2076", "\u2077", "\u2078", "\u2079" };
+	char text[32];
+	size_t mantissa;
+
+	snprintf(text, sizeof(text), "%e", magnitude);
+	mantissa = strcspn(text, "e");
+	buf_add(out, text, mantissa);
+	buf_add_str(out, "\u00d710");
+	if (text[mantissa + 1] == '-')
+		buf_add_str(out, "\u207b");
+	for (const char *digit = text + mantissa + 2; *digit != '\0'; digit++)
+		buf_add_str(out, raised[*digit - '0']);
+}
+
+static void add_double(double d, char verb, int precision, struct buf *out)
+{
+	scoped_buf text = { 0 };
+
+	if (d < 0)
+		buf_add_byte(&text, '-');
+	if (isnan(d))
+		buf_add_str(&text, "NaN");
+	else if (isinf(d))
+		buf_add_str(&text, "\u221e");
+	else if (verb == 'f')
+		add_fixed(fabs(d), precision, &text);
+	else
+		add_scientific(fabs(d), &text);
+	if (verb == 'e') /* cel-go takes this precision for a width. */
+		buf_printf(out, "%*s", max(precision - (int)cel_characters(buf_bytes(&text)), 0),
+			   "");
+	buf_add(out, text.data, text.len);
+}
+
 static const char *add_value(struct cel_run *run, const struct cel_value *v, char verb,
 			     int precision, struct buf *out)
 {
@@ -125,9 +216,8 @@ static const char *add_value(struct cel_run *run, const struct cel_value *v, cha
 
 	switch (verb) {
 	case 's':
-		return v->kind == CEL_LIST || v->kind == CEL_MAP || v->kind == CEL_NULL
-			       ? add_inner(run, v, out, 0)
-			       : add_plain(run, v, out);
+		return v->kind == CEL_LIST || v->kind == CEL_MAP ? add_inner(run, v, out, 0)
+								 : add_plain(run, v, out);
 	case 'x':
 	case 'X':
 		if (v->kind == CEL_STRING || v->kind == CEL_BYTES) {
@@ -157,7 +247,7 @@ static const char *add_value(struct cel_run *run, const struct cel_value *v, cha
 		d = v->kind == CEL_DOUBLE ? v->number
 		    : v->kind == CEL_INT  ? (double)v->integer
 					  : (double)v->natural;
-		buf_printf(out, verb == 'f' ? "%.*f" : "%.*e", precision, d);
+		add_double(d, verb, precision, out);
 		return NULL;
 	default:
 		return arena_printf(run->arena,

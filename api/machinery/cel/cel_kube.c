@@ -159,6 +159,8 @@ static const char *normalize_version(struct arena *a, const char *text)
 	const char *out = "";
 
 	text += *text == 'v';
+	if (*text == '\0' || *text == '.')
+		return "";
 	for (int i = 0; i < 3; i++) {
 		size_t n = strspn(text, "0123456789"), zeros = strspn(text, "0");
 
@@ -167,7 +169,7 @@ static const char *normalize_version(struct arena *a, const char *text)
 		out = arena_printf(a, "%s%s%.*s", out, i == 0 ? "" : ".",
 				   n == 0 ? 1 : (int)(n - zeros), n == 0 ? "0" : text + zeros);
 		text += n;
-		if (i < 2 && *text == '.')
+		if (i < 2 && text[0] == '.' && text[1] != '.' && text[1] != '\0')
 			text++;
 		else if (i < 2 && *text != '\0')
 			return "";

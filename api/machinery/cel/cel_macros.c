@@ -16,6 +16,7 @@ static const struct macro macros[] = {
 	{ "exists", CEL_EXISTS, 2, 1 },
 	{ "exists", CEL_EXISTS, 3, 2 },
 	{ "exists_one", CEL_EXISTS_ONE, 2, 1 },
+	{ "exists_one", CEL_EXISTS_ONE, 3, 2 },
 	{ "existsOne", CEL_EXISTS_ONE, 2, 1 },
 	{ "existsOne", CEL_EXISTS_ONE, 3, 2 },
 	{ "map", CEL_MAP_ITEMS, 2, 1 },

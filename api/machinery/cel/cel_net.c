@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: IP addresses, CIDR ranges and URLs (k8s.io/apiserver/pkg/cel/library). */
+#include <ctype.h>
+
 #include "api/machinery/cel/cel_ast.h"
 #include "api/machinery/cel/cel_opaque.h"
 #include "api/machinery/status.h"
 #include "base/encoding.h"
 #include "base/ip.h"
 #include "base/url.h"
+
+#define PATH_SIGNS "-_.~$&+,/:;=@" /* They need no escape. */
 
 struct cel_url {
 	const char *text;
@@ -186,11 +190,12 @@ static struct cel_value to_url(struct cel_run *run, const struct cel_node *n,
 {
 	struct cel_url *u = ARENA_NEW(run->arena, struct cel_url);
 	struct cel_value url = make_opaque(&cel_url_type, u);
-	const char *text, *wrong;
+	char *text = arena_strndup(run->arena, args[0].text, args[0].len);
+	const char *wrong = read_url(text, &u->parts);
 
-	text = arena_strndup(run->arena, args[0].text, args[0].len);
+	for (size_t i = 0; wrong == NULL && i < u->parts.scheme.len; i++)
+		text[i] = (char)tolower((uint8_t)text[i]);
 	u->text = text;
-	wrong = read_url(text, &u->parts);
 	if (strcmp(n->name, "isURL") == 0)
 		return cel_from_bool(wrong == NULL);
 	url.len = args[0].len;
@@ -201,21 +206,7 @@ static struct cel_value to_url(struct cel_run *run, const struct cel_node *n,
 				     go_quoted(run->arena, BYTES_STR(text)), wrong);
 }
 
-static struct cel_value call_url_method(struct cel_run *run, const struct cel_node *n,
-					const struct cel_value *args, size_t count)
-{
-	const struct url *u = &((const struct cel_url *)args[0].opaque)->parts;
-
-	if (strcmp(n->name, "getScheme") == 0)
-		return cel_from_bytes(u->scheme);
-	if (strcmp(n->name, "getHost") == 0)
-		return cel_from_bytes(u->authority);
-	if (strcmp(n->name, "getEscapedPath") == 0)
-		return cel_from_bytes(u->path);
-	return cel_from_bytes(strcmp(n->name, "getPort") == 0 ? u->port_text : u->host);
-}
-
-static struct cel_value decode_query(struct cel_run *run, struct bytes text)
+static struct cel_value decode_escapes(struct cel_run *run, struct bytes text, char plus)
 {
 	char *out = arena_dup(run->arena, text.data, text.len);
 	size_t n = 0;
@@ -229,11 +220,51 @@ static struct cel_value decode_query(struct cel_run *run, struct bytes text)
 				   hex_digit_value(text.data[i + 2]));
 			i += 2;
 		} else if (c == '+') {
-			c = ' ';
+			c = plus;
 		}
 		out[n++] = c;
 	}
 	return cel_from_bytes(BYTES(out, n));
+}
+
+static bool is_plain(char c, const char *signs)
+{
+	return isalnum((uint8_t)c) || (c != '\0' && strchr(signs, c) != NULL);
+}
+
+/* As in Go, a path that is escaped correctly keeps its form, and any other is escaped anew. */
+static struct cel_value escape_path(struct cel_run *run, struct bytes path)
+{
+	scoped_buf out = { 0 };
+	struct cel_value plain;
+	size_t valid = 0;
+
+	while (valid < path.len && is_plain((char)path.data[valid], PATH_SIGNS "!'()*[]%"))
+		valid++;
+	if (valid == path.len)
+		return cel_from_bytes(path);
+	plain = decode_escapes(run, path, '+');
+	for (size_t i = 0; i < plain.len; i++) {
+		if (is_plain(plain.text[i], PATH_SIGNS))
+			buf_add_byte(&out, (uint8_t)plain.text[i]);
+		else
+			buf_printf(&out, "%%%02X", (unsigned)(uint8_t)plain.text[i]);
+	}
+	return cel_text(arena_text(run->arena, buf_bytes(&out)));
+}
+
+static struct cel_value call_url_method(struct cel_run *run, const struct cel_node *n,
+					const struct cel_value *args, size_t count)
+{
+	const struct url *u = &((const struct cel_url *)args[0].opaque)->parts;
+
+	if (strcmp(n->name, "getScheme") == 0)
+		return cel_from_bytes(u->scheme);
+	if (strcmp(n->name, "getHost") == 0)
+		return cel_from_bytes(u->authority);
+	if (strcmp(n->name, "getEscapedPath") == 0)
+		return escape_path(run, u->path);
+	return cel_from_bytes(strcmp(n->name, "getPort") == 0 ? u->port_text : u->host);
 }
 
 /* Maps each key to the list of its values. */
@@ -251,10 +282,10 @@ static struct cel_value get_query(struct cel_run *run, const struct cel_node *n,
 	map.items = entries;
 	for (size_t at = 0; at < u->query.len;) {
 		const char *part = (const char *)u->query.data + at;
-		size_t len = strcspn(part, "&"), key_len = strcspn(part, "=&");
-		struct cel_value key = decode_query(run, BYTES(part, key_len)), *all;
-		struct cel_value value = decode_query(
-			run, BYTES(part + min(key_len + 1, len), len - min(key_len + 1, len)));
+		size_t len = strcspn(part, "&#"), key_len = strcspn(part, "=&#");
+		struct cel_value key = decode_escapes(run, BYTES(part, key_len), ' '), *all;
+		struct cel_value value = decode_escapes(
+			run, BYTES(part + min(key_len + 1, len), len - min(key_len + 1, len)), ' ');
 		size_t i = 0;
 
 		at += len + 1;

@@ -248,22 +248,40 @@ static struct cel_value add_operands(struct cel_run *run, const struct cel_node 
 
 /* ---- access to lists and maps ---- */
 
+static struct cel_value describe_missing(struct cel_run *run, const char *what,
+					 const struct cel_value *key)
+{
+	struct cel_value text = *key;
+
+	if (key->kind == CEL_BYTES)
+		text = cel_text(cel_kind_name(key));
+	else if (key->kind != CEL_STRING)
+		text = cel_to_string(run, key);
+	if (text.kind == CEL_ERROR)
+		return cel_no_overload();
+	return cel_failure(run, "%s: %.*s", what, (int)text.len, text.text);
+}
+
+/* Negative if the number is no position in any list. */
+static int64_t position_of(const struct cel_value *number)
+{
+	if (number->kind != CEL_DOUBLE)
+		return number->integer;
+	if (trunc(number->number) != number->number || fabs(number->number) > UINT32_MAX)
+		return -1;
+	return (int64_t)number->number;
+}
+
 /* Returns false if there is no such item, with an error in *ret. */
 static bool item_at(struct cel_run *run, const struct cel_value *from, const struct cel_value *key,
 		    struct cel_value *ret)
 {
-	int64_t i = key->kind == CEL_UINT ? (int64_t)min(key->natural, (uint64_t)INT64_MAX)
-		    : key->kind == CEL_DOUBLE && trunc(key->number) == key->number &&
-				    fabs(key->number) < 1e15
-			    ? (int64_t)key->number
-			    : key->integer;
+	int64_t i;
 
 	if (from->kind == CEL_MAP) {
 		if (cel_lookup(run, from, key, ret))
 			return true;
-		*ret = key->kind == CEL_STRING
-			       ? cel_failure(run, "no such key: %.*s", (int)key->len, key->text)
-			       : cel_failure(run, "no such key: %lld", (long long)i);
+		*ret = describe_missing(run, "no such key", key);
 		return false;
 	}
 	if (from->kind != CEL_LIST ||
@@ -271,8 +289,9 @@ static bool item_at(struct cel_run *run, const struct cel_value *from, const str
 		*ret = cel_no_overload();
 		return false;
 	}
+	i = position_of(key);
 	if (i < 0 || (uint64_t)i >= from->len) {
-		*ret = cel_failure(run, "index out of bounds: %lld", (long long)i);
+		*ret = describe_missing(run, "index out of bounds", key);
 		return false;
 	}
 	*ret = cel_item(run, from, (size_t)i);
@@ -291,7 +310,7 @@ static struct cel_value index_of(struct cel_run *run, const struct cel_node *n,
 			return *from;
 		from = from->items;
 	}
-	if (from->kind != CEL_LIST && from->kind != CEL_MAP)
+	if (from->kind == CEL_OBJECT)
 		return cel_no_overload();
 	if (!item_at(run, from, &args[1], &found))
 		return optional ? cel_none() : found;

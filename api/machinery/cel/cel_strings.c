@@ -321,22 +321,41 @@ static struct cel_value change_case(struct cel_run *run, const struct cel_node *
 	return cel_from_bytes(BYTES(text, args[0].len));
 }
 
-static bool is_space(char c)
+/* The bytes of the first character if Unicode counts it as white space; else 0. */
+static size_t measure_space(const uint8_t *text, size_t len)
 {
-	return c == ' ' || (c >= '\t' && c <= '\r');
+	static const char three_bytes[] = "\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007"
+					  "\u2008\u2009\u200a\u2028\u2029\u202f\u205f\u3000";
+
+	if (text[0] == ' ' || (text[0] >= '\t' && text[0] <= '\r'))
+		return 1;
+	if (len >= 2 && text[0] == 0xc2 && (text[1] == 0x85 || text[1] == 0xa0))
+		return 2;
+	if (len >= 3 && text[0] >= 0xe0 &&
+	    memmem(three_bytes, sizeof(three_bytes), text, 3) != NULL)
+		return 3;
+	return 0;
 }
 
 static struct cel_value trim_spaces(struct cel_run *run, const struct cel_node *n,
 				    const struct cel_value *args, size_t count)
 {
-	size_t from = 0, to = args[0].len;
+	const struct bytes text = cel_bytes_of(&args[0]);
+	size_t from = 0, to = 0;
 
 	if (!cel_spend(run, args[0].len / TEXT_PART))
 		return cel_out_of_budget();
-	while (from < to && is_space(args[0].text[from]))
-		from++;
-	while (to > from && is_space(args[0].text[to - 1]))
-		to--;
+	for (size_t at = 0; at < text.len;) {
+		const size_t space = measure_space(text.data + at, text.len - at);
+
+		if (space > 0) {
+			at += space;
+			continue;
+		}
+		if (to == 0)
+			from = at;
+		to = ++at;
+	}
 	return slice_bytes(&args[0], from, to);
 }
 

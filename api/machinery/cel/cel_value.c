@@ -95,6 +95,13 @@ const char *cel_kind_name(const struct cel_value *v)
 	return v->kind == CEL_OPAQUE ? v->type->name : names[v->kind];
 }
 
+const char *cel_type_name(const struct cel_type *t)
+{
+	if (t->kind >= CEL_OBJECT)
+		return t->name;
+	return cel_kind_name(&(struct cel_value){ .kind = t->kind });
+}
+
 /* ---- JSON ---- */
 
 static struct cel_value take_error(struct arena *a, struct err *e)

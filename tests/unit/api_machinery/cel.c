@@ -45,6 +45,22 @@ static const char *const truths[] = {
 	"timestamp('2026-07-01T00:30:00Z').getHours('Europe/Berlin') == 2",
 	"timestamp('2026-01-01T00:30:00Z').getDate('America/New_York') == 31",
 	"timestamp('2026-01-01T00:30:00Z').getHours('-2:45') == 21",
+	"self.?a.orValue(self.missing) == 1 && self.?a.or(self.missing) == optional.of(1)",
+	"self.?missing.or(self.?a).value() == 1",
+	"!has(self.s.x) && !has(dyn(null).x) && self.a.?x.orValue(4) == 4",
+	"dyn(null)[?'x'] == optional.none()",
+	"self.l.exists_one(i, x, i == x && x > 1)",
+	"{self.m.x: 1, 'z': 2, 'y': 3} == {'y': 3, 'z': 2} && {'y': 1, ?'y': self.?no}.size() == 0",
+	"'\\u00a0\\t\\u3000\\u00e0 b\\u200b\\u2003\\u0085'.trim() == '\\u00e0 b\\u200b'",
+	"' \\n'.trim() == ''",
+	"'%.1f %.0f %f'.format([-7654321.0, 999.0, 1.0 / 0.0]) == '-7,654,321.0 999 \\u221e'",
+	"'%.15e'.format([0.025]) == ' 2.500000\\u00d710\\u207b\\u2070\\u00b2'",
+	"'%s'.format([{2: b'x', 10: uint, 1: 0.0 / 0.0}]) == '{1:\"NaN\", 10:uint, 2:b\"x\"}'",
+	"!optional.ofNonZeroValue(timestamp(-62135596800)).hasValue()",
+	"isSemver('v3.04', true) && !['v', '3.', '.4', '3..4'].exists(x, isSemver(x, true))",
+	"url('/a b/%41\\u00e4').getEscapedPath() == '/a%20b/A%C3%A4'",
+	"url('HTTP://a').getScheme() == 'http' && url('/?x=1#y').getQuery() == {'x': ['1']}",
+	"url('/a%2fb;(c)').getEscapedPath() == '/a%2fb;(c)'",
 };
 
 static struct cel_value evaluate(struct arena *a, const char *text, struct cel_run *r)
@@ -85,6 +101,12 @@ TEST(cel, errors_are_values)
 	} rows[] = {
 		{ "self.m.z", "no such key: z" },
 		{ "self.l[5]", "index out of bounds: 5" },
+		{ "self.l[dyn(1.5)]", "index out of bounds: 1.5" },
+		/* No message may show the address of a value. */
+		{ "self.m[b'x']", "no such key: bytes" },
+		{ "self.m[self.l]", "no such overload" },
+		{ "has(self.l.x)", "no such overload" },
+		{ "int('7\\x00x')", "strconv.ParseInt: parsing \"7\\x00x\": invalid syntax" },
 		{ "1 / 0", "division by zero" },
 		{ "9223372036854775807 + 1", "integer overflow" },
 		{ "self.a + 'x'", "no such overload" },
