@@ -230,6 +230,11 @@ tests_e2e_planted_tripod_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=health_plan_secrets,--wrap=client_event_read,--wrap=grpc_unpack,--wrap=dashboard_serve
 $(tests_e2e_planted_tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
+EXTRA_PROGRAMS += tests/e2e/suitecheck
+tests_e2e_suitecheck_SOURCES = tests/e2e/check/suites/suitecheck.c
+tests_e2e_suitecheck_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_e2e_suitecheck_OBJECTS): proto/out/k8s.stamp
+
 EXTRA_PROGRAMS += tests/e2e/etcdcheck
 tests_e2e_etcdcheck_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_e2e_etcdcheck_SOURCES = \
