@@ -45,10 +45,24 @@ static bool is_requested(const struct remote_spdy *r, enum remote_channel c)
 	return false;
 }
 
+/*
+ * Many programs ask for a terminal only in the URL, and then open stderr instead of resize. That
+ * works with kubelet, which just counts the streams.
+ */
+static bool replaces_resize(const struct remote_spdy *r, enum remote_channel c)
+{
+	return c == REMOTE_STDERR && r->options.tty;
+}
+
+static bool is_open(const struct remote_spdy *r, enum remote_channel c)
+{
+	return r->streams[c] != NULL || (c == REMOTE_RESIZE && r->streams[REMOTE_STDERR] != NULL);
+}
+
 static bool is_complete(const struct remote_spdy *r)
 {
-	for (int c = 0; c <= REMOTE_RESIZE; c++) {
-		if (is_requested(r, (enum remote_channel)c) && r->streams[c] == NULL)
+	for (enum remote_channel c = 0; c <= REMOTE_RESIZE; c++) {
+		if (is_requested(r, c) && !is_open(r, c))
 			return false;
 	}
 	return true;
@@ -59,12 +73,13 @@ static bool on_stream(void *data, struct spdy_stream *st)
 	struct remote_spdy *r = data;
 	const char *type = spdy_stream_header(st, "streamtype");
 
-	for (int c = 0; c <= REMOTE_RESIZE; c++) {
-		if (strcmp(type, names[c]) != 0 || !is_requested(r, (enum remote_channel)c) ||
-		    r->streams[c] != NULL)
+	for (enum remote_channel c = 0; c <= REMOTE_RESIZE; c++) {
+		if (strcmp(type, names[c]) != 0 || r->streams[c] != NULL)
 			continue;
+		if (!is_requested(r, c) && !replaces_resize(r, c))
+			return false;
 		r->streams[c] = st;
-		if (is_complete(r)) {
+		if (!r->ready && is_complete(r)) {
 			spdy_hold(r->spdy, true);
 			loop_timer_start(&r->timer, 0);
 		}
