@@ -71,9 +71,10 @@ void pod_enqueue_selecting(struct enqueue *e, const struct cache_kind *k,
 
 /*
  * Sorts the Pods that should be deleted first to the front (controller.ActivePodsWithRanks).
- * `related` are the Pods that count as neighbours on a node.
+ * `related` are the Pods that count as neighbours on a node. It is NULL for a Job, whose Pods are
+ * not spread: the newest go first, since they have done the least work (controller.ActivePods).
  */
 void pods_rank(struct arena *a, const struct cache_row **pods, size_t count,
-	       const struct cache_row *const *related, size_t related_count, int64_t now_ms);
+	       const struct claims *related, int64_t now_ms);
 
 #endif

@@ -9,7 +9,7 @@
  *   4 lower pod-deletion-cost         8 younger (in powers of two)
  *
  * Times are compared by the logarithm of their age, and equal ones by uid, so that the newest Pod
- * is not always the first (KEP 2185).
+ * is not always the first (KEP 2185). Those of a Job are compared exactly.
  */
 #include <stdlib.h>
 
@@ -24,6 +24,7 @@ struct ranked {
 	int64_t cost, restarts, sidecar_restarts;
 	size_t crowd; /* Number of related Pods on its node. */
 	int64_t now_ms;
+	bool has_exact_times;
 	bool is_healthy; /* Ready, or only marked as not ready because its node was silent. */
 };
 
@@ -69,13 +70,15 @@ static int log_age(int64_t now_ms, int64_t then_s)
 	return nanos <= 0 ? -1 : 63 - __builtin_clzll((unsigned long long)nanos);
 }
 
-/* Negative if a is later or unknown. Compares the logarithms of the ages, then the uids. */
+/* Negative if a is later or unknown. The times differ. */
 static int later_first(const struct ranked *a, const struct ranked *b, int64_t ta, int64_t tb)
 {
 	int diff;
 
 	if (ta == 0 || tb == 0)
 		return ta == tb ? 0 : ta == 0 ? -1 : 1;
+	if (a->has_exact_times)
+		return ta > tb ? -1 : 1;
 	diff = log_age(a->now_ms, ta) - log_age(b->now_ms, tb);
 	return diff != 0 ? diff : strcmp(a->row->uid, b->row->uid);
 }
@@ -128,17 +131,17 @@ static void read_rank_fields(struct ranked *r, struct arena *scratch)
 }
 
 void pods_rank(struct arena *a, const struct cache_row **pods, size_t count,
-	       const struct cache_row *const *related, size_t related_count, int64_t now_ms)
+	       const struct claims *related, int64_t now_ms)
 {
 	struct ranked *list = arena_zalloc(a, count * sizeof(*list));
 	struct map crowds = { 0 };
 	scoped_arena scratch = { 0 };
 
-	for (size_t i = 0; i < related_count; i++) {
-		struct bytes node = BYTES_STR(related[i]->node);
+	for (size_t i = 0; related != NULL && i < related->count; i++) {
+		struct bytes node = BYTES_STR(related->rows[i]->node);
 		size_t *n = map_get(&crowds, node);
 
-		if (!pod_is_active(related[i]))
+		if (!pod_is_active(related->rows[i]))
 			continue;
 		if (n == NULL) {
 			n = ARENA_NEW(a, size_t);
@@ -151,7 +154,8 @@ void pods_rank(struct arena *a, const struct cache_row **pods, size_t count,
 
 		list[i] = (struct ranked){ .row = pods[i],
 					   .crowd = n == NULL ? 0 : *n,
-					   .now_ms = now_ms };
+					   .now_ms = now_ms,
+					   .has_exact_times = related == NULL };
 		read_rank_fields(&list[i], &scratch);
 		arena_reset(&scratch);
 	}

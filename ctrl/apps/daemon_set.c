@@ -245,11 +245,9 @@ static bool is_in_use(void *data, const struct revision *revision)
 {
 	const struct daemons *d = data;
 
-	for (size_t i = 0; i < d->node_count; i++)
-		for (size_t j = 0; j < d->nodes[i].count; j++)
-			if (bytes_eq_str(cache_label(d->nodes[i].pods[j], REVISION_HASH),
-					 revision->hash))
-				return true;
+	for (size_t i = 0; i < d->pods.count; i++)
+		if (bytes_eq_str(cache_label(d->pods.rows[i], REVISION_HASH), revision->hash))
+			return true;
 	return false;
 }
 
@@ -277,7 +275,7 @@ static void reconcile_pods(struct daemons *d, const struct plan_op *failure)
 	/* The rolling update may add a Pod or node again. */
 	d->create = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(*d->create));
 	d->remove = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(*d->remove));
-	if (failure == NULL && !d->row->deleting) {
+	if (failure == NULL) {
 		manage_all_nodes(d);
 		if (plan_pods(d))
 			return;
@@ -298,7 +296,8 @@ static struct err *daemon_set_reconcile(struct reconcile *rc)
 
 	d.row = cache_get(reconcile_kind(rc, KIND_DAEMON_SET), rc->ns, rc->name);
 	d.object = d.row == NULL ? NULL : cache_read(rc->arena, d.row);
-	if (d.object == NULL) {
+	/* A set that is being deleted loses the revisions by which its Pods are counted. */
+	if (d.object == NULL || d.row->deleting) {
 		reconcile_forget(rc);
 		return NULL;
 	}
@@ -316,11 +315,11 @@ static struct err *daemon_set_reconcile(struct reconcile *rc)
 					  .kind = KIND_DAEMON_SET,
 					  .selector = d.selector,
 					  .object = d.object };
-	if (!d.row->deleting && !revisions_sync(&d.revisions)) {
+	if (!revisions_sync(&d.revisions)) {
 		write_status(&d);
 		return NULL;
 	}
-	d.hash = d.revisions.update == NULL ? "" : d.revisions.update->hash;
+	d.hash = d.revisions.update->hash;
 	daemons_place(&d);
 	daemons_read_limits(&d);
 	reconcile_pods(&d, plan_failure(rc->results));

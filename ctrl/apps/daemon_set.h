@@ -24,6 +24,7 @@ struct daemons {
 	struct selector *selector;
 	const char *hash; /* Of the current template. */
 	int64_t min_ready_s;
+	struct claims pods; /* All Pods of the set. */
 	struct daemon_node *nodes;
 	size_t node_count;
 	int64_t surge_max, unavailable_max; /* Limits of the rolling update; 0 if it has none. */

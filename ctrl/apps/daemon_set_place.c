@@ -199,15 +199,14 @@ void daemons_place(struct daemons *d)
 	const struct owner owner = { .row = d->row,
 				     .kind = KIND_DAEMON_SET,
 				     .selector = d->selector };
-	struct claims claims;
 
 	observe_nodes(d);
-	owner_refs_claim(d->rc, &owner, KIND_POD, &claims);
-	qsort(claims.rows, claims.count, sizeof(const struct cache_row *), older_first);
+	owner_refs_claim(d->rc, &owner, KIND_POD, &d->pods);
+	qsort(d->pods.rows, d->pods.count, sizeof(const struct cache_row *), older_first);
 	d->strays =
-		arena_alloc(d->rc->arena, (claims.count + 1) * sizeof(const struct cache_row *));
-	for (size_t i = 0; i < claims.count; i++) {
-		const struct cache_row *pod = claims.rows[i];
+		arena_alloc(d->rc->arena, (d->pods.count + 1) * sizeof(const struct cache_row *));
+	for (size_t i = 0; i < d->pods.count; i++) {
+		const struct cache_row *pod = d->pods.rows[i];
 		struct bytes name = BYTES_STR(pod->node);
 		struct daemon_node *n;
 		scoped_arena scratch = { 0 };

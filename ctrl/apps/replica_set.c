@@ -112,7 +112,7 @@ static void delete_pods(struct replicas *r, size_t count)
 	struct claims related = related_pods(r);
 
 	if (count < r->count)
-		pods_rank(rc->arena, r->pods, r->count, related.rows, related.count, rc->now_ms);
+		pods_rank(rc->arena, r->pods, r->count, &related, rc->now_ms);
 	plan_group_begin(rc->plan, false);
 	for (size_t i = 0; i < count; i++) {
 		struct plan_op *op = plan_delete(rc->plan, r->pods[i], NULL);
@@ -261,10 +261,13 @@ static struct err *claim_pods(struct replicas *r)
 	r->count = claims.count;
 	for (const struct cache_row *p =
 		     cache_owned(reconcile_kind(rc, KIND_POD), r->row->uid, &at);
-	     p != NULL; p = cache_next(&at))
+	     p != NULL; p = cache_next(&at)) {
+		scoped_arena scratch = { 0 };
+
 		if (pod_is_terminating(p) && p->controller != NULL &&
 		    strcmp(p->controller->uid, r->row->uid) == 0)
-			r->terminating++;
+			r->terminating += owner_refs_match(selector, p, &scratch);
+	}
 	return NULL;
 }
 

@@ -292,8 +292,10 @@ void revisions_prune(struct revisions *r,
 	const struct value *limit = value_path(r->object, "spec.revisionHistoryLimit");
 	size_t keep = limit == NULL ? DEFAULT_KEEP : (size_t)value_integer(limit), old = 0;
 
+	/* Old revisions that are in use stay, but count towards the limit of a DaemonSet. */
 	for (size_t i = 0; i < r->count; i++)
-		old += &r->items[i] != r->update && !is_live(data, &r->items[i]);
+		if (&r->items[i] != r->update)
+			old += r->kind == KIND_DAEMON_SET || !is_live(data, &r->items[i]);
 	for (size_t i = 0; i < r->count && old > keep; i++) {
 		if (&r->items[i] == r->update || is_live(data, &r->items[i]))
 			continue;

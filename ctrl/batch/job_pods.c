@@ -361,7 +361,7 @@ static bool remove_pods(struct job *j, int64_t at_least)
 	for (size_t i = 0; i < j->count; i++)
 		if (pod_is_active(j->pods[i].row))
 			active[active_count++] = j->pods[i].row;
-	pods_rank(j->rc->arena, active, active_count, NULL, 0, j->rc->now_ms);
+	pods_rank(j->rc->arena, active, active_count, NULL, j->rc->now_ms);
 	if (j->indexed)
 		delete_count = max(delete_count, find_surplus_pods(j, active, active_count));
 	delete_count = min(min(delete_count, active_count), (size_t)BURST);

@@ -35,6 +35,24 @@ static bool counts_as_failed(const struct job *j, const struct cache_row *pod)
 	return !j->only_failed && pod->deleting && pod->phase != POD_SUCCEEDED;
 }
 
+/* 0 if one has no such time. Sidecars end after the other containers. */
+static int64_t find_end_of_containers(const struct value *status)
+{
+	int64_t last = 0;
+
+	VALUE_FOR(item, value_get(status, "containerStatuses")) {
+		int64_t at = condition_seconds(value_path(item, "state.terminated.finishedAt"));
+
+		if (at == 0)
+			return 0;
+		last = max(last, at);
+	}
+	VALUE_FOR(item, value_get(status, "initContainerStatuses"))
+		last = max(last,
+			   condition_seconds(value_path(item, "state.terminated.finishedAt")));
+	return last;
+}
+
 /*
  * getFinishedTime: end of the last container, otherwise the time when the Pod became unready,
  * otherwise its deletion.
@@ -43,17 +61,8 @@ static int64_t find_end_time(const struct value *pod, const struct cache_row *ro
 {
 	const struct value *status = value_get(pod, "status");
 	const struct value *grace = value_path(pod, "metadata.deletionGracePeriodSeconds");
-	int64_t last = 0;
+	int64_t last = find_end_of_containers(status);
 
-	VALUE_FOR(item, value_get(status, "containerStatuses")) {
-		int64_t at = condition_seconds(value_path(item, "state.terminated.finishedAt"));
-
-		if (at == 0) {
-			last = 0;
-			break;
-		}
-		last = max(last, at);
-	}
 	if (last == 0 && condition_is(status, "Ready", "False"))
 		last = condition_seconds(
 			value_get(condition_find(status, "Ready"), "lastTransitionTime"));
@@ -91,12 +100,13 @@ static void read_pod(struct job *j, const struct cache_row *row, struct arena *s
 	}
 	j->terminating += pod_is_terminating(row);
 	j->awaiting_fencing += pod_awaits_fencing(row);
-	if (!p->tracked || (!p->succeeded && !p->failed))
+	if (!p->tracked || pod_is_active(row))
 		return;
 	pod = cache_read(scratch, row);
 	p->ended_s = find_end_time(pod, row);
-	if (!p->failed)
+	if (p->succeeded)
 		return;
+	/* Also for a Pod that is still terminating: it is counted if the Job fails meanwhile. */
 	p->action = job_policy(j, row, pod, &p->message);
 	p->failures = read_failure_count(pod, JOB_FAILURES, scratch);
 	p->ignored = read_failure_count(pod, JOB_IGNORED_FAILURES, scratch);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The finalizer of a Job's Pods when the Job is deleted. Objects are JSON with ' instead of ". */
+/* How Jobs track, count and stop their Pods. Objects are JSON with ' instead of ". */
 #include <stdio.h>
 
 #include "tests/unit/ctrl/world.h"
@@ -339,4 +339,69 @@ TEST(ttl_after_finished, waits_from_the_end_of_a_job_and_keeps_one_whose_end_is_
 		CHECK_STR(arena_strndup(&w.arena, got, strcspn(got, "{\n")), jobs[i].want);
 		world_deinit(&w);
 	}
+}
+
+static void put_bound_pod(struct world *w, const char *name, const char *meta, const char *status)
+{
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'%s','namespace':'n',"
+		  "'uid':'u-%s','labels':{'a':'b'}%s" TRACKED OF_J "},'spec':{'nodeName':'x',"
+		  "'containers':[{'name':'c','image':'i'}]},'status':{%s}}",
+		  name, name, meta, status);
+}
+
+#define READY_SINCE(time)                                                                          \
+	"'phase':'Running','conditions':[{'type':'Ready','status':'True',"                         \
+	"'lastTransitionTime':'2025-12-31T" time "Z'}]"
+
+TEST(jobs, a_lower_parallelism_stops_the_pod_that_has_worked_least)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, JOB("u-j", "", "'parallelism':1,"));
+	put_bound_pod(&w, "a", "", READY_SINCE("22:00:00"));
+	put_bound_pod(&w, "b", "", READY_SINCE("22:30:00"));
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "pods", "n", "a", "metadata.deletionTimestamp"), "");
+	CHECK(world_field(&w, "pods", "n", "b", "metadata.deletionTimestamp")[0] != '\0');
+	world_deinit(&w);
+}
+
+TEST(jobs, a_failing_job_does_not_count_a_terminating_pod_that_its_policy_ignores)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, JOB("u-j", "",
+			  "'parallelism':2,'backoffLimit':0,'podFailurePolicy':{'rules':[{'action':"
+			  "'Ignore','onPodConditions':[{'type':'DisruptionTarget','status':'True'}]"
+			  "}]},"));
+	put_bound_pod(&w, "a", "", "'phase':'Failed'");
+	put_bound_pod(
+		&w, "b", DELETING,
+		"'phase':'Running','conditions':[{'type':'DisruptionTarget','status':'True'}]");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "jobs.batch", "n", "j", "status.failed"), "1");
+	world_deinit(&w);
+}
+
+#define ENDED_AT(time) "[{'state':{'terminated':{'exitCode':1,'finishedAt':'" time "'}}}]"
+
+TEST(jobs, the_back_off_begins_when_the_sidecars_have_ended)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, JOB("u-j", "", ""));
+	put_bound_pod(
+		&w, "a", "",
+		arena_printf(&w.arena,
+			     "'phase':'Failed','containerStatuses':%s,'initContainerStatuses':%s",
+			     ENDED_AT("2025-12-31T23:59:30Z"), ENDED_AT("2026-01-01T00:00:00Z")));
+	world_run(&w, 9000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	world_run(&w, 2000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	world_deinit(&w);
 }

@@ -756,3 +756,83 @@ TEST(stateful_set, labels_times_claim_templates_are_limited)
 		world_deinit(&w);
 	}
 }
+
+static void annotate_template(struct world *w, int version)
+{
+	world_change(w, "daemonsets.apps", "d",
+		     arena_printf(&w->arena,
+				  "{'spec':{'template':{'metadata':{'annotations':{'x':'%d'}}}}}",
+				  version));
+	world_run(w, 1000);
+}
+
+TEST(daemon_set, revisions_in_use_count_towards_the_history_limit)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	world_put(&w, WORKLOAD("DaemonSet", "d",
+			       "'revisionHistoryLimit':1,'updateStrategy':{'type':'OnDelete'},"));
+	world_run(&w, 1000);
+	annotate_template(&w, 1);
+	annotate_template(&w, 2);
+	CHECK_INT(fake_client_count(&w.client, "controllerrevisions.apps"), 2);
+	world_deinit(&w);
+}
+
+TEST(daemon_set, keeps_the_revision_of_a_finished_pod_until_that_is_gone)
+{
+	struct world w;
+	const char *pod;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	world_put(&w, WORKLOAD("DaemonSet", "d", "'revisionHistoryLimit':0,"));
+	world_run(&w, 1000);
+	pod = pod_for(&w, "x");
+	world_change(&w, "pods", pod,
+		     "{'metadata':{'finalizers':['x.io/f']},'status':{'phase':'Failed'}}");
+	annotate_template(&w, 1);
+	CHECK_INT(fake_client_count(&w.client, "controllerrevisions.apps"), 2);
+	fake_client_remove(&w.client, "pods", "n", pod);
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, "controllerrevisions.apps"), 1);
+	world_deinit(&w);
+}
+
+TEST(replica_set, counts_only_terminating_pods_that_it_selects)
+{
+	struct world w;
+	const char *pod;
+
+	world_start(&w);
+	world_put(&w, WORKLOAD("ReplicaSet", "r", "'replicas':1,"));
+	world_run(&w, 1000);
+	pod = arena_strdup(&w.arena, world_only(&w, "pods"));
+	world_change(&w, "pods", pod, "{'metadata':{'finalizers':['x.io/f']}}");
+	world_change(&w, "replicasets.apps", "r", "{'spec':{'replicas':0}}");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "replicasets.apps", "n", "r", "status.terminatingReplicas"), "1");
+	world_change(&w, "pods", pod, "{'metadata':{'labels':{'a':'other'}}}");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "replicasets.apps", "n", "r", "status.terminatingReplicas"), "0");
+	world_deinit(&w);
+}
+
+TEST(daemon_set, keeps_its_status_while_it_is_being_deleted)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	world_put(&w, WORKLOAD("DaemonSet", "d", ""));
+	world_run(&w, 1000);
+	world_change(&w, "daemonsets.apps", "d",
+		     "{'metadata':{'deletionTimestamp':'2026-01-01T00:00:01Z',"
+		     "'finalizers':['foregroundDeletion']}}");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "daemonsets.apps", "n", "d", "status.updatedNumberScheduled"),
+		  "1");
+	world_deinit(&w);
+}
