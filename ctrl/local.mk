@@ -30,6 +30,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/apps/int_or_percent.h \
 	ctrl/apps/lost_pods.c \
 	ctrl/apps/lost_pods.h \
+	ctrl/apps/pod_backoff.c \
+	ctrl/apps/pod_backoff.h \
 	ctrl/apps/replica_set.c \
 	ctrl/apps/revisions.c \
 	ctrl/apps/revisions.h \
@@ -312,6 +314,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/manager.c \
 	tests/unit/ctrl/nodes.c \
 	tests/unit/ctrl/objects.h \
+	tests/unit/ctrl/pod_backoff.c \
 	tests/unit/ctrl/recycle.c \
 	tests/unit/ctrl/resource_quota.c \
 	tests/unit/ctrl/replicated.c \

@@ -6,19 +6,17 @@
  *     changes needed: plan them, run again with the results
  *     none: rolling update -> status, old revisions
  *
- * Failed Pods are replaced. On a node where they keep failing, the delay doubles from 1 s to 15
- * min.
+ * Failed Pods are replaced. Each node has a back-off of its own (pod_backoff.h).
  */
 #include "ctrl/apps/daemon_set.h"
 
 #include "api/machinery/metadata.h"
+#include "ctrl/apps/pod_backoff.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
 #include "ctrl/pods.h"
 
-#define BURST         250 /* BurstReplicas */
-#define FAILED_MS_MIN 1000
-#define FAILED_MS_MAX (15 * 60 * 1000)
+#define BURST 250 /* BurstReplicas */
 
 bool daemon_is_updated(const struct daemons *d, const struct cache_row *pod)
 {
@@ -47,17 +45,9 @@ static void replace_ended(struct daemons *d, const struct cache_row *pod)
 {
 	const struct event_about *about = d->about;
 	bool failed = pod->phase == POD_FAILED;
-	uint64_t now = d->rc->monotonic_ms;
-	/* A new template may be the correction, so its Pods begin without a delay. */
-	const char *key = arena_printf(d->rc->arena, "%s/%s/%s", d->row->uid, d->hash, pod->node);
-	uint64_t left = failed ? delays_left(d->rc->delays, key, now) : 0;
 
-	if (left > 0) {
-		plan_again(d->rc->plan, left);
+	if (failed && pod_backoff_holds(d->rc, d->row, pod->node, pod))
 		return;
-	}
-	if (failed)
-		delays_failed(d->rc->delays, key, now, FAILED_MS_MIN, FAILED_MS_MAX);
 	plan_event(d->rc->plan, about, failed ? EVENT_WARNING : EVENT_NORMAL,
 		   failed ? "FailedDaemonPod" : "SucceededDaemonPod",
 		   arena_printf(d->rc->arena,
@@ -124,7 +114,6 @@ static void manage_all_nodes(struct daemons *d)
 	for (size_t i = 0; i < d->stray_count; i++)
 		if (!d->strays[i]->deleting)
 			remove_pod(d, d->strays[i]);
-	delays_expire(d->rc->delays, d->rc->monotonic_ms, 2 * FAILED_MS_MAX);
 }
 
 /* ---- plan ---- */

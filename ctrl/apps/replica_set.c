@@ -13,9 +13,11 @@
  *
  * Pods on a lost machine do not count (lost_pods.h), and are deleted when others are ready in their place. If the
  * node's agent reports before that, they count again, and surplus Pods are deleted as usual.
+ * Pods that a node has refused are replaced after a delay (pod_backoff.h).
  */
 #include "api/machinery/metadata.h"
 #include "ctrl/apps/lost_pods.h"
+#include "ctrl/apps/pod_backoff.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
@@ -153,6 +155,14 @@ static bool delete_replaced_pods(struct replicas *r)
 	return true;
 }
 
+static void delete_refused_pods(struct replicas *r, const struct claims *pods)
+{
+	plan_group_begin(r->rc->plan, false);
+	for (size_t i = 0; i < min(pods->count, (size_t)BURST); i++)
+		plan_delete(r->rc->plan, pods->rows[i], NULL)->alone = true;
+	plan_group_end(r->rc->plan);
+}
+
 /* ---- status ---- */
 
 static void count_pods(struct replicas *r, struct value *status)
@@ -284,12 +294,15 @@ static struct err *reconcile_replicas(struct reconcile *rc, enum controller_kind
 	struct replicas r = { .rc = rc, .kind = kind };
 	const struct plan_op *failure = plan_failure(rc->results);
 	const struct value *spec;
+	struct refused_pods refused;
 	int64_t missing;
 
 	r.row = cache_get(reconcile_kind(rc, kind), rc->ns, rc->name);
 	r.object = r.row == NULL ? NULL : cache_read(rc->arena, r.row);
-	if (r.object == NULL)
+	if (r.object == NULL) {
+		reconcile_forget(rc);
 		return NULL; /* The garbage collector deletes its Pods. */
+	}
 	spec = value_get(r.object, "spec");
 	r.replicas = value_get(spec, "replicas") == NULL
 			     ? 1
@@ -298,6 +311,8 @@ static struct err *reconcile_replicas(struct reconcile *rc, enum controller_kind
 	r.about = owner_refs_about(rc->arena, r.row, kind);
 	TRY(claim_pods(&r));
 	missing = count_missing(&r);
+	refused = pod_backoff_review(rc, r.row, missing);
+	missing -= refused.held;
 	if (failure == NULL && !r.row->deleting && (missing > 0 || (int64_t)r.count > r.replicas)) {
 		/*
 		 * The number may never be reached, for example if nodes reject the Pods. The Deployment
@@ -322,6 +337,8 @@ static struct err *reconcile_replicas(struct reconcile *rc, enum controller_kind
 		     is_pod_failure(failure) && !plan_failed_for_good(failure) ? failure : NULL);
 	if (failure != NULL)
 		plan_retry_failed(rc->plan, failure);
+	else if (!r.row->deleting)
+		delete_refused_pods(&r, &refused.surplus);
 	return NULL;
 }
 

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 
 #include "ctrl/apps/int_or_percent.h"
+#include "ctrl/apps/lost_pods.h"
+#include "ctrl/apps/pod_backoff.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
 #include "ctrl/pods.h"
@@ -159,6 +161,11 @@ static void write_status(struct stateful *s)
 
 /* ---- ordinals ---- */
 
+static bool is_backing_off(struct stateful *s, const struct cache_row *pod)
+{
+	return pod_was_refused(pod) && pod_backoff_holds(s->rc, s->row, pod->name, pod);
+}
+
 /* Returns true if the next ordinal has to wait. */
 static bool process_ordinal(struct stateful *s, int64_t i)
 {
@@ -174,7 +181,7 @@ static bool process_ordinal(struct stateful *s, int64_t i)
 	}
 	/* Finished Pods are replaced whatever their exit codes. */
 	if (pod_is_ended(pod)) {
-		if (!pod->deleting)
+		if (!pod->deleting && !is_backing_off(s, pod))
 			stateful_delete(s, pod);
 		return !s->parallel;
 	}
@@ -347,8 +354,10 @@ static struct err *stateful_set_reconcile(struct reconcile *rc)
 
 	s.row = cache_get(reconcile_kind(rc, KIND_STATEFUL_SET), rc->ns, rc->name);
 	s.object = s.row == NULL ? NULL : cache_read(rc->arena, s.row);
-	if (s.object == NULL)
+	if (s.object == NULL) {
+		reconcile_forget(rc);
 		return NULL;
+	}
 	value_need_object(rc->arena, s.object, "status");
 	s.spec = value_need_object(rc->arena, s.object, "spec");
 	s.status = value_get(s.object, "status");
@@ -404,6 +413,13 @@ static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 			enqueue_key(e, old->ns, set);
 }
 
+/* The loss of a node ends the back-off of the Pods that it has refused. */
+static void enqueue_of_node(struct enqueue *e, const struct cache_row *old,
+			    const struct cache_row *row)
+{
+	lost_pods_enqueue(e, KIND_STATEFUL_SET, old, row);
+}
+
 const struct controller stateful_set_controller = {
 	.name = "statefulset-controller",
 	.account = "statefulset-controller",
@@ -411,6 +427,7 @@ const struct controller stateful_set_controller = {
 		     { KIND_POD, enqueue_of_owned },
 		     { KIND_CONTROLLER_REVISION, enqueue_of_owned },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_claim },
+		     { KIND_NODE, enqueue_of_node },
 		     { KIND_NAMESPACE, NULL } },
 	.reconcile = stateful_set_reconcile,
 };
