@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The accepted differences from kube-controller-manager 1.34, each with its reason."""
+from pods import is_deleted, is_ended, is_ready
+from view import differences, dig
+
+# ---- Fields that are left out of both views. The story goes on. ----
+
+
+def remove_condition(item, name):
+    conditions = [condition for condition in item["status"].pop("conditions", []) if condition["type"] != name]
+    if conditions:
+        item["status"]["conditions"] = conditions
+
+
+def zone_label(pod):
+    """Later versions copy it from the node when they bind a pod."""
+    pod["metadata"]["labels"].pop("topology.kubernetes.io/zone", None)
+
+
+def generation_of_eviction(pod):
+    """Tripod records it, as both do for all other disruptions."""
+    for condition in pod["status"].get("conditions", []):
+        if condition.get("reason") == "EvictionByEvictionAPI":
+            condition.pop("observedGeneration", None)
+
+
+def unused_condition(claim):
+    """Later versions have it."""
+    remove_condition(claim, "Unused")
+
+
+def start_of_suspended_job(job):
+    """Since 1.36, a suspension removes it."""
+    if job["spec"]["suspend"]:
+        job["status"].pop("startTime", None)
+
+
+def progress_without_pods(deployment):
+    """In both, it depends on whether the controller has seen the old pods go one by one or all at once."""
+    if deployment["spec"]["strategy"]["type"] == "Recreate" and "replicas" not in deployment["status"]:
+        remove_condition(deployment, "Progressing")
+
+
+OMISSIONS = {"Pod": [zone_label, generation_of_eviction], "PersistentVolumeClaim": [unused_condition], "Job": [start_of_suspended_job],
+             "Deployment": [progress_without_pods]}
+
+
+def adjust(item):
+    for omit in OMISSIONS.get(item["kind"], []):
+        omit(item)
+
+
+# ---- Different decisions. The story ends there, since the clusters have no common state any more. ----
+
+
+def differ_only_in(ours, theirs, *prefixes):
+    return all(path.startswith(prefixes) for path, _, _ in differences(ours, theirs))
+
+
+def on_delete_update_completes(ours, theirs):
+    """Since 1.37, a StatefulSet with OnDelete completes its update too."""
+    own = ours.get("StatefulSet web")
+    if dig(own, "spec.updateStrategy.type") != "OnDelete":
+        return False
+    status = own["status"]
+    return (status.get("updatedReplicas", 0) == own["spec"]["replicas"] and status["currentRevision"] == status["updateRevision"]
+            and status["currentRevision"] != dig(theirs.get("StatefulSet web"), "status.currentRevision")
+            and differ_only_in(ours, theirs, "StatefulSet web.status.current", "ControllerRevision "))
+
+
+def unready_old_pods_are_replaced(ours, theirs):
+    """Since 1.37, a Parallel StatefulSet replaces them whatever maxUnavailable says."""
+    original = theirs.get("StatefulSet web")
+    if dig(original, "spec.podManagementPolicy") != "Parallel" or dig(original, "spec.updateStrategy.type") != "RollingUpdate":
+        return False
+    waiting = [key for key, pod in theirs.items() if pod["kind"] == "Pod" and not (is_ready(pod) or is_deleted(pod) or is_ended(pod))
+               and pod["metadata"]["labels"]["controller-revision-hash"] != original["status"]["updateRevision"]]
+    return any(ours.get(key) != theirs[key] for key in waiting) and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *waiting)
+
+
+def deleted_set_gets_no_revision(ours, theirs):
+    """Kubernetes creates a revision again that the deletion of its StatefulSet has just removed, and counts by that."""
+    own = ours.get("StatefulSet web")
+    return own and is_deleted(own) and differ_only_in(ours, theirs, "ControllerRevision ", "StatefulSet web.status.currentRevision")
+
+
+def adopted_daemon_is_outdated(ours, theirs):
+    """Kubernetes takes the pod of an earlier DaemonSet for updated if their templates happen to have the same number."""
+    original = theirs.get("DaemonSet web")
+    if not original:
+        return False
+    number = original["metadata"]["annotations"]["deprecated.daemonset.template.generation"]
+    containers = dig(original, "spec.template.spec.containers")
+    return any(pod["metadata"]["labels"]["pod-template-generation"] == number and pod["spec"]["containers"][0]["image"] != containers[0]["image"]
+               for pod in theirs.values() if pod["kind"] == "Pod")
+
+
+DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated]
