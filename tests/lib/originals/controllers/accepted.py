@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The accepted differences from kube-controller-manager 1.34, each with its reason."""
-from pods import is_deleted, is_ended, is_ready
+from pods import is_active, is_deleted, is_ended, is_ready
 from view import differences, dig
 
 # ---- Fields that are left out of both views. The story goes on. ----
@@ -95,4 +95,19 @@ def adopted_daemon_is_outdated(ours, theirs):
                for pod in theirs.values() if pod["kind"] == "Pod")
 
 
-DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated]
+def remaining_pods(items):
+    return [pod for pod in items.values() if pod["kind"] == "Pod" and is_active(pod)]
+
+
+def lone_replica_set_spreads(ours, theirs):
+    """Scaling down prefers pods that share a node. Kubernetes applies that rule only to ReplicaSets that have an owner."""
+    if "ReplicaSet web" not in ours or not differ_only_in(ours, theirs, "Pod ", "Endpoint"):
+        return False
+    our_addresses, their_addresses = (sorted(dig(pod, "status.podIP", "") for pod in remaining_pods(items)) for items in (ours, theirs))
+    only_they_keep = [pod for pod in remaining_pods(theirs) if dig(pod, "status.podIP", "") not in our_addresses]
+    nodes = [dig(pod, "spec.nodeName") for pod in ours.values() if pod["kind"] == "Pod"]
+    return len(our_addresses) == len(their_addresses) and only_they_keep and all(nodes.count(dig(pod, "spec.nodeName")) > 1 for pod in only_they_keep)
+
+
+DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
+               lone_replica_set_spreads]
