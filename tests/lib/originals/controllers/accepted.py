@@ -109,5 +109,19 @@ def lone_replica_set_spreads(ours, theirs):
     return len(our_addresses) == len(their_addresses) and only_they_keep and all(nodes.count(dig(pod, "spec.nodeName")) > 1 for pod in only_they_keep)
 
 
+def replacement_is_no_progress(ours, theirs):
+    """A ReplicaSet of Kubernetes reports a missing pod before its successor, which a stalled rollout takes for progress."""
+    changes = [(our, their) for path, our, their in differences(ours, theirs) if not path.endswith(".message")]
+    return changes in ([("FoundNewReplicaSet", "ReplicaSetUpdated")], [("DeploymentResumed", "ReplicaSetUpdated"), ("Unknown", "True")])
+
+
+def pod_follows_its_deleted_claim(ours, theirs):
+    """A StatefulSet waits until the claim of an earlier pod is gone. Kubernetes does not watch claims, and waits on."""
+    if dig(ours.get("StatefulSet web"), "spec.persistentVolumeClaimRetentionPolicy.whenScaled") != "Delete":
+        return False
+    added = sorted(ours.keys() - theirs.keys())
+    return [ours[key]["kind"] for key in added] == ["PersistentVolumeClaim", "Pod"] and differ_only_in(ours, theirs, "StatefulSet web.status", *added)
+
+
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
-               lone_replica_set_spreads]
+               lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim]

@@ -61,7 +61,15 @@ def substitute(text, aliases):
     return text
 
 
+def forget_node_of_leftover(item):
+    """A DaemonSet ignores a pod that has ended and is being deleted, so its node is like any other."""
+    if "deletionTimestamp" in item["metadata"] and dig(item, "status.phase") in ("Succeeded", "Failed"):
+        return json.loads(text_of(item).replace(node_of(item), "any-node"))
+    return item
+
+
 def name_nodes_by_their_pods(items):
+    items = [forget_node_of_leftover(item) for item in items]
     pods = collections.defaultdict(list)
     for item in items:
         if item["kind"] == "Pod":
