@@ -262,8 +262,8 @@ static void reconcile_pods(struct daemons *d, const struct plan_op *failure)
 		most += d->nodes[i].count + 1;
 	most += d->stray_count;
 	/* The rolling update may add a Pod or node again. */
-	d->create = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(*d->create));
-	d->remove = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(*d->remove));
+	d->create = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(struct cache_row *));
+	d->remove = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(struct cache_row *));
 	if (failure == NULL) {
 		manage_all_nodes(d);
 		if (plan_pods(d))
