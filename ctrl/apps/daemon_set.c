@@ -6,19 +6,17 @@
  *     changes needed: plan them, run again with the results
  *     none: rolling update -> status, old revisions
  *
- * Failed Pods are replaced. On a node where they keep failing, the delay doubles from 1 s to 15
- * min.
+ * Failed Pods are replaced. Each node has a back-off of its own (pod_backoff.h).
  */
 #include "ctrl/apps/daemon_set.h"
 
 #include "api/machinery/metadata.h"
+#include "ctrl/apps/pod_backoff.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
 #include "ctrl/pods.h"
 
-#define BURST         250 /* BurstReplicas */
-#define FAILED_MS_MIN 1000
-#define FAILED_MS_MAX (15 * 60 * 1000)
+#define BURST 250 /* BurstReplicas */
 
 bool daemon_is_updated(const struct daemons *d, const struct cache_row *pod)
 {
@@ -47,17 +45,9 @@ static void replace_ended(struct daemons *d, const struct cache_row *pod)
 {
 	const struct event_about *about = d->about;
 	bool failed = pod->phase == POD_FAILED;
-	uint64_t now = d->rc->monotonic_ms;
-	/* A new template may be the correction, so its Pods begin without a delay. */
-	const char *key = arena_printf(d->rc->arena, "%s/%s/%s", d->row->uid, d->hash, pod->node);
-	uint64_t left = failed ? delays_left(d->rc->delays, key, now) : 0;
 
-	if (left > 0) {
-		plan_again(d->rc->plan, left);
+	if (failed && pod_backoff_holds(d->rc, d->row, pod->node, pod))
 		return;
-	}
-	if (failed)
-		delays_failed(d->rc->delays, key, now, FAILED_MS_MIN, FAILED_MS_MAX);
 	plan_event(d->rc->plan, about, failed ? EVENT_WARNING : EVENT_NORMAL,
 		   failed ? "FailedDaemonPod" : "SucceededDaemonPod",
 		   arena_printf(d->rc->arena,
@@ -124,7 +114,6 @@ static void manage_all_nodes(struct daemons *d)
 	for (size_t i = 0; i < d->stray_count; i++)
 		if (!d->strays[i]->deleting)
 			remove_pod(d, d->strays[i]);
-	delays_expire(d->rc->delays, d->rc->monotonic_ms, 2 * FAILED_MS_MAX);
 }
 
 /* ---- plan ---- */
@@ -245,11 +234,9 @@ static bool is_in_use(void *data, const struct revision *revision)
 {
 	const struct daemons *d = data;
 
-	for (size_t i = 0; i < d->node_count; i++)
-		for (size_t j = 0; j < d->nodes[i].count; j++)
-			if (bytes_eq_str(cache_label(d->nodes[i].pods[j], REVISION_HASH),
-					 revision->hash))
-				return true;
+	for (size_t i = 0; i < d->pods.count; i++)
+		if (bytes_eq_str(cache_label(d->pods.rows[i], REVISION_HASH), revision->hash))
+			return true;
 	return false;
 }
 
@@ -275,9 +262,9 @@ static void reconcile_pods(struct daemons *d, const struct plan_op *failure)
 		most += d->nodes[i].count + 1;
 	most += d->stray_count;
 	/* The rolling update may add a Pod or node again. */
-	d->create = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(*d->create));
-	d->remove = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(*d->remove));
-	if (failure == NULL && !d->row->deleting) {
+	d->create = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(struct cache_row *));
+	d->remove = arena_alloc(d->rc->arena, (2 * most + 1) * sizeof(struct cache_row *));
+	if (failure == NULL) {
 		manage_all_nodes(d);
 		if (plan_pods(d))
 			return;
@@ -298,7 +285,8 @@ static struct err *daemon_set_reconcile(struct reconcile *rc)
 
 	d.row = cache_get(reconcile_kind(rc, KIND_DAEMON_SET), rc->ns, rc->name);
 	d.object = d.row == NULL ? NULL : cache_read(rc->arena, d.row);
-	if (d.object == NULL) {
+	/* A set that is being deleted loses the revisions by which its Pods are counted. */
+	if (d.object == NULL || d.row->deleting) {
 		reconcile_forget(rc);
 		return NULL;
 	}
@@ -316,11 +304,11 @@ static struct err *daemon_set_reconcile(struct reconcile *rc)
 					  .kind = KIND_DAEMON_SET,
 					  .selector = d.selector,
 					  .object = d.object };
-	if (!d.row->deleting && !revisions_sync(&d.revisions)) {
+	if (!revisions_sync(&d.revisions)) {
 		write_status(&d);
 		return NULL;
 	}
-	d.hash = d.revisions.update == NULL ? "" : d.revisions.update->hash;
+	d.hash = d.revisions.update->hash;
 	daemons_place(&d);
 	daemons_read_limits(&d);
 	reconcile_pods(&d, plan_failure(rc->results));
