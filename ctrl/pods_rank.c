@@ -9,7 +9,7 @@
  *   4 lower pod-deletion-cost         8 younger (in powers of two)
  *
  * Times are compared by the logarithm of their age, and equal ones by uid, so that the newest Pod
- * is not always the first (KEP 2185). Those of a Job are compared exactly.
+ * is not always the first (KEP 2185). Pods of a Job have exact times, and no cost.
  */
 #include <stdlib.h>
 
@@ -24,7 +24,7 @@ struct ranked {
 	int64_t cost, restarts, sidecar_restarts;
 	size_t crowd; /* Number of related Pods on its node. */
 	int64_t now_ms;
-	bool has_exact_times;
+	bool is_of_job;
 	bool is_healthy; /* Ready, or only marked as not ready because its node was silent. */
 };
 
@@ -77,7 +77,7 @@ static int later_first(const struct ranked *a, const struct ranked *b, int64_t t
 
 	if (ta == 0 || tb == 0)
 		return ta == tb ? 0 : ta == 0 ? -1 : 1;
-	if (a->has_exact_times)
+	if (a->is_of_job)
 		return ta > tb ? -1 : 1;
 	diff = log_age(a->now_ms, ta) - log_age(b->now_ms, tb);
 	return diff != 0 ? diff : strcmp(a->row->uid, b->row->uid);
@@ -124,7 +124,7 @@ static void read_rank_fields(struct ranked *r, struct arena *scratch)
 	const struct value *pod = cache_read(scratch, r->row);
 
 	r->is_healthy = r->row->ready || pod_is_healthy_by_its_node(r->row, 0, r->now_ms);
-	r->cost = read_deletion_cost(scratch, pod);
+	r->cost = r->is_of_job ? 0 : read_deletion_cost(scratch, pod);
 	r->restarts = restarts_max(pod, "status.containerStatuses", NULL);
 	r->sidecar_restarts =
 		restarts_max(pod, "status.initContainerStatuses", "spec.initContainers");
@@ -155,7 +155,7 @@ void pods_rank(struct arena *a, const struct cache_row **pods, size_t count,
 		list[i] = (struct ranked){ .row = pods[i],
 					   .crowd = n == NULL ? 0 : *n,
 					   .now_ms = now_ms,
-					   .has_exact_times = related == NULL };
+					   .is_of_job = related == NULL };
 		read_rank_fields(&list[i], &scratch);
 		arena_reset(&scratch);
 	}

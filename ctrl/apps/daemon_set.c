@@ -46,7 +46,7 @@ static void replace_ended(struct daemons *d, const struct cache_row *pod)
 	const struct event_about *about = d->about;
 	bool failed = pod->phase == POD_FAILED;
 
-	if (failed && pod_backoff_holds(d->rc, d->row, pod->node, pod))
+	if (failed && pod_backoff_holds(d->rc, POD_BACKOFF_DAEMON_MS, d->row, pod->node, pod))
 		return;
 	plan_event(d->rc->plan, about, failed ? EVENT_WARNING : EVENT_NORMAL,
 		   failed ? "FailedDaemonPod" : "SucceededDaemonPod",
@@ -309,6 +309,7 @@ static struct err *daemon_set_reconcile(struct reconcile *rc)
 		return NULL;
 	}
 	d.hash = d.revisions.update->hash;
+	pod_backoff_expire(rc, POD_BACKOFF_DAEMON_MS);
 	daemons_place(&d);
 	daemons_read_limits(&d);
 	reconcile_pods(&d, plan_failure(rc->results));

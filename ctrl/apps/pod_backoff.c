@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: when a failed Pod may get its successor. The first is replaced at once. Further ones are
- * replaced in rounds, whose distance doubles from a second to a minute.
+ * replaced in rounds, whose distance doubles from a second to the caller's limit.
  *
  * rc->delays has the time until the next round, and an entry for each Pod that has had its round.
  * A new leader knows neither, and begins again with a second.
@@ -15,8 +15,6 @@
 #include "ctrl/conditions.h"
 
 #define FIRST_MS     1000
-#define MOST_MS      (60 * 1000)
-#define FORGET_MS    (2 * MOST_MS)
 #define REFUSED_KEPT 3
 
 /* Numbers of fields. An owner may have thousands of failed Pods, so they are not decoded. */
@@ -68,21 +66,34 @@ static bool is_node_lost(const struct reconcile *rc, const char *name)
 	       condition_is(value_get(cache_read(&a, node), "status"), "Ready", "Unknown");
 }
 
-/* An old Pod is no part of a fast loop, and its entry may have expired. */
-static bool needs_round(const struct reconcile *rc, const struct cache_row *pod)
+static uint64_t memory_ms(enum pod_backoff_limit limit)
 {
-	return rc->now_ms - pod->created_s * 1000 < FORGET_MS &&
+	return 2 * (uint64_t)limit;
+}
+
+void pod_backoff_expire(struct reconcile *rc, enum pod_backoff_limit limit)
+{
+	delays_expire(rc->delays, rc->monotonic_ms, memory_ms(limit));
+}
+
+/* An old Pod is no part of a fast loop, and its entry may have expired. */
+static bool needs_round(const struct reconcile *rc, enum pod_backoff_limit limit,
+			const struct cache_row *pod)
+{
+	return rc->now_ms - pod->created_s * 1000 < (int64_t)memory_ms(limit) &&
 	       delays_left(rc->delays, pod->uid, rc->monotonic_ms) == 0 &&
 	       !is_node_lost(rc, pod->node);
 }
 
-static void release_pod(struct reconcile *rc, const struct cache_row *pod)
+static void release_pod(struct reconcile *rc, enum pod_backoff_limit limit,
+			const struct cache_row *pod)
 {
-	delays_until(rc->delays, pod->uid, rc->monotonic_ms, rc->monotonic_ms + FORGET_MS);
+	delays_until(rc->delays, pod->uid, rc->monotonic_ms, rc->monotonic_ms + memory_ms(limit));
 }
 
 /* Returns false if it is too early. The key then runs again in time. */
-static bool begin_round(struct reconcile *rc, const struct cache_row *owner, const char *group)
+static bool begin_round(struct reconcile *rc, enum pod_backoff_limit limit,
+			const struct cache_row *owner, const char *group)
 {
 	/* A changed spec may be the correction, so it begins without a delay. */
 	const char *name = arena_printf(rc->arena, "%s/%lld/%s", owner->uid,
@@ -93,19 +104,19 @@ static bool begin_round(struct reconcile *rc, const struct cache_row *owner, con
 		plan_again(rc->plan, left_ms);
 		return false;
 	}
-	delays_expire(rc->delays, rc->monotonic_ms, FORGET_MS);
-	delays_failed(rc->delays, name, rc->monotonic_ms, FIRST_MS, MOST_MS);
+	delays_failed(rc->delays, name, rc->monotonic_ms, FIRST_MS, limit);
 	return true;
 }
 
-bool pod_backoff_holds(struct reconcile *rc, const struct cache_row *owner, const char *group,
+bool pod_backoff_holds(struct reconcile *rc, enum pod_backoff_limit limit,
+		       const struct cache_row *owner, const char *group,
 		       const struct cache_row *pod)
 {
-	if (!needs_round(rc, pod))
+	if (!needs_round(rc, limit, pod))
 		return false;
-	if (!begin_round(rc, owner, group))
+	if (!begin_round(rc, limit, owner, group))
 		return true;
-	release_pod(rc, pod);
+	release_pod(rc, limit, pod);
 	return false;
 }
 
@@ -121,25 +132,27 @@ static int older_first(const void *x, const void *y)
 struct refused_pods pod_backoff_review(struct reconcile *rc, const struct cache_row *owner,
 				       int64_t missing)
 {
+	const enum pod_backoff_limit limit = POD_BACKOFF_MS;
 	struct refused_pods refused = { 0 };
 	struct claims replaced = { 0 };
 	struct cache_cursor at;
 	bool is_round = false;
 	size_t cap = 0;
 
+	pod_backoff_expire(rc, limit);
 	for (const struct cache_row *p = cache_owned(reconcile_kind(rc, KIND_POD), owner->uid, &at);
 	     p != NULL; p = cache_next(&at)) {
 		if (p->deleting || !pod_was_refused(p) || p->controller == NULL ||
 		    strcmp(p->controller->uid, owner->uid) != 0 || strcmp(p->ns, owner->ns) != 0)
 			continue;
-		if (needs_round(rc, p)) {
-			is_round = is_round || begin_round(rc, owner, "");
+		if (needs_round(rc, limit, p)) {
+			is_round = is_round || begin_round(rc, limit, owner, "");
 			/* If its place is filled, it must not take that of a Pod that is lost later. */
 			if (!is_round && refused.held < missing) {
 				refused.held++;
 				continue;
 			}
-			release_pod(rc, p);
+			release_pod(rc, limit, p);
 		}
 		ARENA_GROW(rc->arena, replaced.rows, replaced.count, cap);
 		replaced.rows[replaced.count++] = p;

@@ -9,13 +9,22 @@
 
 #include "ctrl/core/owner_refs.h"
 
+/* The longest delay. That of a DaemonSet is as in Kubernetes, since each node has its own. */
+enum pod_backoff_limit {
+	POD_BACKOFF_MS = 60 * 1000,
+	POD_BACKOFF_DAEMON_MS = 15 * 60 * 1000,
+};
+
+/* Forgets old failures. Call it once in each reconcile, before pod_backoff_holds. */
+void pod_backoff_expire(struct reconcile *rc, enum pod_backoff_limit limit);
 /* Whether its node has failed the Pod without starting anything. */
 bool pod_was_refused(const struct cache_row *pod);
 /*
  * Whether the successor of a failed Pod must wait; the key then runs again in time. Pods of one
  * owner and `group` share their delay.
  */
-bool pod_backoff_holds(struct reconcile *rc, const struct cache_row *owner, const char *group,
+bool pod_backoff_holds(struct reconcile *rc, enum pod_backoff_limit limit,
+		       const struct cache_row *owner, const char *group,
 		       const struct cache_row *pod);
 
 /* For an owner that leaves failed Pods beside their successors. */

@@ -163,7 +163,8 @@ static void write_status(struct stateful *s)
 
 static bool is_backing_off(struct stateful *s, const struct cache_row *pod)
 {
-	return pod_was_refused(pod) && pod_backoff_holds(s->rc, s->row, pod->name, pod);
+	return pod_was_refused(pod) &&
+	       pod_backoff_holds(s->rc, POD_BACKOFF_MS, s->row, pod->name, pod);
 }
 
 /* Returns true if the next ordinal has to wait. */
@@ -358,6 +359,7 @@ static struct err *stateful_set_reconcile(struct reconcile *rc)
 		reconcile_forget(rc);
 		return NULL;
 	}
+	pod_backoff_expire(rc, POD_BACKOFF_MS);
 	value_need_object(rc->arena, s.object, "status");
 	s.spec = value_need_object(rc->arena, s.object, "spec");
 	s.status = value_get(s.object, "status");

@@ -17,13 +17,6 @@ def zone_label(pod):
     pod["metadata"]["labels"].pop("topology.kubernetes.io/zone", None)
 
 
-def generation_of_eviction(pod):
-    """Tripod records it, as both do for all other disruptions."""
-    for condition in pod["status"].get("conditions", []):
-        if condition.get("reason") == "EvictionByEvictionAPI":
-            condition.pop("observedGeneration", None)
-
-
 def unused_condition(claim):
     """Later versions have it."""
     remove_condition(claim, "Unused")
@@ -41,7 +34,7 @@ def progress_without_pods(deployment):
         remove_condition(deployment, "Progressing")
 
 
-OMISSIONS = {"Pod": [zone_label, generation_of_eviction], "PersistentVolumeClaim": [unused_condition], "Job": [start_of_suspended_job],
+OMISSIONS = {"Pod": [zone_label], "PersistentVolumeClaim": [unused_condition], "Job": [start_of_suspended_job],
              "Deployment": [progress_without_pods]}
 
 
@@ -87,7 +80,7 @@ def deleted_set_gets_no_revision(ours, theirs):
 def adopted_daemon_is_outdated(ours, theirs):
     """Kubernetes takes the pod of an earlier DaemonSet for updated if their templates happen to have the same number."""
     original = theirs.get("DaemonSet web")
-    if not original:
+    if not original or not differ_only_in(ours, theirs, "DaemonSet web.status", "Pod ", "Endpoint", "PodDisruptionBudget "):
         return False
     number = original["metadata"]["annotations"]["deprecated.daemonset.template.generation"]
     containers = dig(original, "spec.template.spec.containers")

@@ -19,6 +19,7 @@ from workloads import DaemonRolloutStory, DaemonSetStory, DeploymentStory, JobSt
 
 SUBJECTS = {"deployment": DeploymentStory, "stateful_set": StatefulSetStory, "daemon_set": DaemonSetStory,
             "daemon_rollout": DaemonRolloutStory, "job": JobStory, "budget": BudgetStory, "service": ServiceStory}
+MANY_STORIES = 50  # Of fewer, most may end at an accepted difference by chance.
 
 
 class Verdict(enum.Enum):
@@ -94,6 +95,8 @@ def main():
         different = [result.story for result in own if result.verdict is Verdict.DIFFERENT]
         check(f"controllers.{subject}", not different, " ".join(different))
         print(f"  {summarize(own)}")
+    if len(results) >= MANY_STORIES:
+        check("controllers.most_stories_reach_their_end", 2 * sum(result.verdict is Verdict.SAME for result in results) > len(results))
     print(f"seed {options.seed}, {summarize(results)}")
     return exit_status()
 
