@@ -22,6 +22,9 @@ static const char *add_plain(struct cel_run *run, const struct cel_value *v, str
 
 	if (s.kind != CEL_STRING)
 		return s.text;
+	/* The conversion charges only for strings and bytes, but a URL can be as long. */
+	if (v->kind != CEL_STRING && v->kind != CEL_BYTES && !cel_spend(run, s.len / TEXT_PART))
+		return cel_out_of_budget().text;
 	buf_add(out, s.text, s.len);
 	return NULL;
 }
