@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The objects from which stories begin, their kinds, and what both servers need to hold them."""
+import base64
+import collections
+import dataclasses
+import glob
+import json
+import os
+import re
+import subprocess
+import time
+
+import trees
+import yaml
+from schemas import Schemas
+from script import until_ok
+
+HERE = os.path.dirname(__file__)
+DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+# Limits must not act on the objects of later stories.
+NAMESPACES = {"LimitRange": "limits", "ResourceQuota": "limits"}
+NAMESPACE = "fz"
+# Since 1.35, a resize needs the node of its pod.
+NODE = {"metadata": {"name": "a"}, "status": {"capacity": {"cpu": "1M", "memory": "1Pi"}}}
+# The servers themselves act on these kinds, at times of their own. So one object of each stands, and writes are dry runs.
+STANDING = {"APIService", "CustomResourceDefinition", "FlowSchema", "ServiceCIDR", "ValidatingAdmissionPolicy"}
+WEIGHTS = {"Pod": 10, "Thing": 8, "Service": 5, "Job": 3, "CustomResourceDefinition": 2, "HorizontalPodAutoscaler": 3,
+           "PersistentVolume": 2, "PersistentVolumeClaim": 2, "ResourceClaim": 2, "ResourceSlice": 2, "Event": 2, "StatefulSet": 2}
+PUBLISHED_BYTES_MAX = 20000
+BUILT_INTO_TRIPOD = re.compile("traefik|gateway|metallb|snapshot")
+NEW_KIND_DELAY_S = 5  # For so long, kube-apiserver delays each create of a new kind.
+
+
+@dataclasses.dataclass
+class Kind:
+    api_version: str
+    name: str
+    collection: str
+    is_custom: bool
+    subresources: list
+    schema: dict
+
+
+class Loader(yaml.CSafeLoader):
+    """Leaves times and "=" as text, like Kubernetes."""
+
+
+for tag in "timestamp", "value":
+    Loader.add_constructor(f"tag:yaml.org,2002:{tag}", Loader.construct_scalar)
+
+
+def read_own():
+    with open(f"{HERE}/examples.yaml") as own, open(f"{HERE}/../../odd_objects/examples.json") as shared:
+        examples = trees.copy(yaml.load(own, Loader)) + [json.loads(line) for line in shared]
+    signing_request = subprocess.check_output("openssl req -new -newkey ed25519 -nodes -keyout /dev/null -subj /CN=a".split(),
+                                              stderr=subprocess.DEVNULL)
+    for example in examples:
+        example.setdefault("metadata", {})
+        if example["kind"] == "CertificateSigningRequest":
+            example["spec"]["request"] = base64.b64encode(signing_request).decode()
+    return examples
+
+
+def read_published(directory):
+    for name in sorted(glob.glob(f"{directory}/*.yaml")):
+        with open(name) as file:
+            documents = re.split(r"(?m)^---.*$", file.read())
+        yield from filter(None, (yaml.load(text, Loader) for text in documents if len(text) < PUBLISHED_BYTES_MAX))
+
+
+class Catalog:
+    def __init__(self, servers, manifests):
+        self.servers = servers
+        self.schemas = Schemas()
+        self.kinds = {}
+        self.resources = {}  # By API version.
+        self.custom_groups = set()
+        self.own = collections.defaultdict(list)  # By the name of the kind, as is the next.
+        self.published = collections.defaultdict(list)
+        for name in {NAMESPACE, *NAMESPACES.values()}:
+            self.create("/api/v1/namespaces", {"metadata": {"name": name}})
+        self.create("/api/v1/nodes", NODE)
+        for example in read_own():
+            self.add_own(example)
+        if manifests:
+            self.add_published(list(read_published(manifests)))
+        time.sleep(NEW_KIND_DELAY_S)
+
+    def create(self, collection, content):
+        for server in self.servers:
+            server.need("POST", collection, content)
+        if collection == DEFINITIONS:
+            self.custom_groups.add(content["spec"]["group"])
+
+    def add_own(self, example):
+        kind = self.kind_of(example)
+        self.schemas.learn(kind.schema, example)
+        if example["metadata"].get("name") == "parts":
+            return
+        self.own[kind.name].append(example)
+        if kind.name in STANDING:
+            self.create(kind.collection, example)
+
+    def add_published(self, objects):
+        examples = [item for item in objects if item["kind"] not in STANDING and (item["apiVersion"], item["kind"]) in self.kinds]
+        definitions = {item["metadata"]["name"]: item for item in objects if item["kind"] == "CustomResourceDefinition"}
+        for name, definition in definitions.items():
+            spec = definition["spec"]
+            if not BUILT_INTO_TRIPOD.search(name):
+                spec.pop("conversion", None)  # No webhook runs.
+                self.create(DEFINITIONS, definition)
+                examples += [{"apiVersion": f"{spec['group']}/{version['name']}", "kind": spec["names"]["kind"], "metadata": {}}
+                             for version in spec["versions"] if version["served"] and version["storage"]]
+        time.sleep(NEW_KIND_DELAY_S)
+        for example in examples:
+            example["metadata"].pop("namespace", None)
+            self.published[self.kind_of(example).name].append(example)
+
+    def kind_of(self, content):
+        key = content["apiVersion"], content["kind"]
+        if key not in self.kinds:
+            self.kinds[key] = self.discover(*key)
+        return self.kinds[key]
+
+    def discover(self, api_version, name):
+        kubernetes = self.servers[1]
+        root = f"/apis/{api_version}" if "/" in api_version else "/api/v1"
+        if api_version not in self.resources:
+            until_ok(30, lambda: all(kubernetes.call("GET", path)[0] == 200 for path in (root, f"/openapi/v3{root}")))
+            self.schemas.add(kubernetes.need("GET", f"/openapi/v3{root}"))
+            self.resources[api_version] = kubernetes.need("GET", root)["resources"]
+        resources = self.resources[api_version]
+        resource = next(item for item in resources if item["kind"] == name and "/" not in item["name"])
+        if resource["namespaced"]:
+            root += "/namespaces/" + NAMESPACES.get(name, NAMESPACE)
+        subresources = sorted(item["name"].partition("/")[2] for item in resources if item["name"].startswith(resource["name"] + "/"))
+        is_custom = api_version.partition("/")[0] in self.custom_groups
+        return Kind(api_version, name, f"{root}/{resource['name']}", is_custom, subresources, self.schemas.of_kind(api_version, name))
+
+    def versions_of(self, kind):
+        """The kinds that show the same objects."""
+        return [self.kind_of(example) for example in self.own.get(kind.name, ())] or [kind]
+
+    def choose(self, chance):
+        """Prefers small examples, which cost less. The parts of large ones get into them by edits."""
+        group = self.published if chance.random() < 0.1 and self.published else self.own
+        examples = group[chance.choices(list(group), [WEIGHTS.get(name, 1) for name in group])[0]]
+        example = trees.copy(chance.choices(examples, [1 / max(len(str(item)), 1000) for item in examples])[0])
+        kind = self.kind_of(example)
+        if kind.is_custom and "spec" not in example:
+            example["spec"] = self.schemas.invent(chance, self.schemas.below(kind.schema, "spec"), "spec")
+        return example
