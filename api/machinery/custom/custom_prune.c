@@ -169,6 +169,18 @@ static struct err *settle_value(struct pass *p, struct value *v)
 
 /* ---- metadata ---- */
 
+/* Like the encoder of ObjectMeta, whose only pointer to a number stays if it is 0. */
+static void drop_empty_metadata(struct value *meta)
+{
+	for (uint32_t i = value_member_count(meta); i-- > 0;) {
+		struct member *m = value_member_at(meta, i);
+
+		if (value_empty(&m->value) &&
+		    !bytes_eq_str(member_key(m), "deletionGracePeriodSeconds"))
+			value_remove_member(meta, m);
+	}
+}
+
 static struct err *settle_metadata(struct pass *p, struct value *v)
 {
 	const struct type meta = type_builtin(K8S_META_V1_OBJECT_META);
@@ -316,6 +328,8 @@ static struct err *settle_embedded(struct pass *p, struct member *m, bool *ret_k
 		struct value before = value_copy(p->arena, &m->value);
 		struct err *e = settle_metadata(p, &m->value);
 
+		if (e == NULL && !p->keep_nulls)
+			drop_empty_metadata(&m->value);
 		if (e == NULL)
 			return NULL;
 		if (!p->stored) {
@@ -415,6 +429,8 @@ static struct err *normalize_object(struct pass *p, const struct structural *roo
 	meta = value_get(v, "metadata");
 	if (meta != NULL)
 		TRY(settle_metadata(p, meta));
+	if (!p->stored && !p->keep_nulls)
+		drop_empty_metadata(meta);
 	return apply_schema(p, root, v);
 }
 

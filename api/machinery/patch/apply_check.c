@@ -159,10 +159,11 @@ static void check_members(struct check *c, const struct apply_schema *p, const s
 		if (is_type_meta(p, m))
 			continue;
 		path_element_write(&e, &c->path);
-		if (!apply_schema_of_member(p, m, &inner, &named))
-			add_problem(c, "field not declared in schema");
-		else
+		/* OpenAPI cannot tell a built-in struct without fields from a free-form object. */
+		if (apply_schema_of_member(p, m, &inner, &named))
 			check_value(c, &inner, &m->value);
+		else if (p->type.schema != &schema_builtin || p->type.message->flat_count > 0)
+			add_problem(c, "field not declared in schema");
 		c->path.len = len;
 	}
 }
@@ -188,7 +189,9 @@ static void check_value(struct check *c, const struct apply_schema *p, const str
 			check_members(c, p, v);
 		break;
 	case APPLY_LEAF:
-		if (p->field != NULL)
+		/* Validation reports an int-or-string of a custom kind, with its field. */
+		if (p->field != NULL &&
+		    (p->type.schema == &schema_builtin || p->field->type != FIELD_INT_OR_STRING))
 			check_scalar(c, p->field, v);
 		break;
 	case APPLY_ANY:

@@ -132,6 +132,9 @@ const struct field_set *apply_field_set(struct arena *a, struct type t, const st
 
 /* ---- differences ---- */
 
+/* What a new object is compared with. */
+static const struct value no_object = { .type = VALUE_OBJECT };
+
 /* One side of a comparison. */
 struct side {
 	bool there;
@@ -369,6 +372,13 @@ static struct change compare_structs(struct arena *a, const struct apply_schema 
 				 (struct part){ .member = true });
 			continue;
 		}
+		/* An empty list that JSON always shows replaces a null, so its creator owns it. */
+		if (x.null && (l.v == NULL || l.v == &no_object) && y.v != NULL &&
+		    y.v->type == VALUE_LIST && y.v->len == 0) {
+			add_item(a, &sets.modified, field_element(t, f),
+				 (struct part){ .member = true });
+			continue;
+		}
 		/* Most writes leave spec or status as they are, which is much faster to see this
 		 * way. */
 		if (t.message->kind != 0 && x.there && y.there && x.v != NULL && y.v != NULL &&
@@ -537,10 +547,9 @@ static struct change compare_values(struct arena *a, const struct apply_schema *
 void apply_compare(struct arena *a, struct type t, const struct value *old,
 		   const struct value *object, struct apply_difference *ret)
 {
-	static const struct value zero = { .type = VALUE_OBJECT };
 	struct apply_schema p = apply_schema_of_object(t);
 	struct change c =
-		compare_values(a, &p, side_of(old == NULL ? &zero : old), side_of(object));
+		compare_values(a, &p, side_of(old == NULL ? &no_object : old), side_of(object));
 
 	*ret = (struct apply_difference){ c.added.below, c.removed.below, c.modified.below };
 }

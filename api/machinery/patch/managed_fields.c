@@ -45,6 +45,9 @@ static const struct {
 	{ "apps", "Deployment", "metadata.labels" },
 	{ "flowcontrol.apiserver.k8s.io", "FlowSchema", "metadata" },
 	{ "flowcontrol.apiserver.k8s.io", "PriorityLevelConfiguration", "metadata" },
+	{ "networking.k8s.io", "ServiceCIDR", "metadata" },
+	{ "resource.k8s.io", "DeviceTaintRule", "metadata" },
+	{ "resource.k8s.io", "ResourceClaim", "metadata" },
 	{ "storage.k8s.io", "VolumeAttachment", "metadata" },
 	{ "storagemigration.k8s.io", "StorageVersionMigration", "metadata" },
 };
@@ -53,6 +56,8 @@ static const struct field_set *reset_by_status(struct arena *a, struct type t,
 					       const struct field_set *set)
 {
 	set = field_set_without(a, set, "spec");
+	if (t.schema != &schema_builtin)
+		return field_set_without(a, set, "metadata");
 	for (size_t i = 0; i < ARRAY_SIZE(status_resets); i++) {
 		if (strcmp(type_name(t), status_resets[i].kind) == 0 &&
 		    strcmp(type_group(t), status_resets[i].group) == 0)

@@ -255,22 +255,8 @@ static struct value prune_fields(const struct apply *p, const struct value *merg
 			 apply_with_parents(&a, p->type, field_set_finish(&a, &owned)));
 	/* So do fields that would go with their parent, but that the applier never owned. */
 	lost = find_lost(p, merged, whole, lost, NULL);
-	return apply_remove(p->result, p->type, merged, field_set_intersection(&a, lost, last),
+	return apply_remove(p->arena, p->type, merged, field_set_intersection(&a, lost, last),
 			    false);
-}
-
-/* A field that the applier sets to null stays null when pruning emptied it. */
-static void restore_nulls(struct arena *a, struct value *object, const struct value *applied)
-{
-	for (uint32_t i = 0; i < value_member_count(applied); i++) {
-		const struct member *m = value_member_at(applied, i);
-		struct value *v = value_get_key(object, member_key(m));
-
-		if (m->value.type == VALUE_NULL && v == NULL)
-			value_set_key(a, object, member_key(m), value_null());
-		else if (m->value.type == VALUE_OBJECT && v != NULL && v->type == VALUE_OBJECT)
-			restore_nulls(a, v, &m->value);
-	}
 }
 
 /* ---- annotation of client-side apply ---- */
@@ -365,7 +351,8 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 	own->api_version = p->writer.api_version;
 	if (field_set_difference(a, last, set) != NULL) {
 		merged = prune_fields(p, &merged, last);
-		restore_nulls(p->result, &merged, p->applied);
+		/* Pruning removes what it has emptied, but an applied null, {} or [] must stay. */
+		merged = apply_merge(p->result, p->type, &merged, p->applied);
 	} else if (last != NULL) { /* Most applies give up no field. */
 		merged = value_copy(p->result, &merged);
 	}

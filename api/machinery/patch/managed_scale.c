@@ -22,12 +22,12 @@ static void read_entries(struct arena *a, const struct value *meta, struct manag
 	err_free(e);
 }
 
-/* Whether it is a version of the parent's kind. */
+/* Whether it is a version of the parent's kind. A custom kind may have any. */
 static bool is_known(struct type t, struct bytes api_version)
 {
 	char own[API_VERSION_MAX];
 
-	return bytes_eq_str(api_version, type_api_version(t, own)) ||
+	return t.schema != &schema_builtin || bytes_eq_str(api_version, type_api_version(t, own)) ||
 	       schema_type_gvk(api_version, BYTES_STR(type_name(t))).message != NULL;
 }
 

@@ -93,11 +93,18 @@ struct err *strategic_patch_apply(struct arena *a, struct type t, struct value *
 
 /* ---- JSON Merge Patch ---- */
 
-/* A copy of the value without nulls, for values that are new to the document. */
+/* A copy without null members, for values that are new to the document. Beyond RFC 7386, Kubernetes
+ * also removes them from the items of lists. */
 static struct value without_nulls(struct arena *a, const struct value *v)
 {
 	struct value out;
 
+	if (v->type == VALUE_LIST) {
+		out = value_copy_shallow(a, v);
+		for (uint32_t i = 0; i < value_item_count(v); i++)
+			*value_item(&out, i) = without_nulls(a, value_item(v, i));
+		return out;
+	}
 	if (v->type != VALUE_OBJECT)
 		return value_copy(a, v);
 	out = value_object();
@@ -114,12 +121,12 @@ void patch_merge(struct arena *a, struct value *document, const struct value *pa
 	struct value out;
 	bool removes = false;
 
-	if (patch->type != VALUE_OBJECT) {
-		*document = value_copy(a, patch);
-		return;
-	}
 	if (document->type != VALUE_OBJECT) {
 		*document = without_nulls(a, patch);
+		return;
+	}
+	if (patch->type != VALUE_OBJECT) {
+		*document = value_copy(a, patch);
 		return;
 	}
 	for (uint32_t i = 0; i < value_member_count(patch); i++) {

@@ -13,6 +13,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/server/negotiate.h"
 #include "api/server/options.h"
+#include "api/server/strategy/apiextensions/custom_resource.h"
 #include "api/server/value_limit.h"
 #include "api/server/verbs/ownership.h"
 
@@ -322,10 +323,21 @@ static struct err *check_nulls(struct api_request *r, const struct value *before
 	if (!custom_has_wrong_null(r->custom->root, merged))
 		return NULL;
 	v = value_copy(&scratch, merged);
+	/* What the write does not change is not checked. */
+	if (strcmp(r->at.subresource, "status") == 0) {
+		v = value_copy(&scratch, before);
+		if (!value_empty(value_get(merged, "status")))
+			value_set(&scratch, &v, "status",
+				  value_copy(&scratch, value_get(merged, "status")));
+	} else if ((r->kind->flags & KIND_STATUS) != 0) {
+		value_remove(&v, "status");
+	}
 	custom_default(&scratch, r->custom, &v);
 	if (!custom_has_wrong_null(r->custom->root, &v))
 		return NULL;
 	custom_check_value(r->custom->root, "", &v, before, &errors);
+	if (errors.count > 0 && r->custom->root->has_rules)
+		custom_resource_skip_rules(&errors);
 	return errors.count == 0
 		       ? NULL
 		       : status_invalid(r->at.group, type_name(r->type), r->at.name, &errors);
@@ -339,8 +351,10 @@ static struct err *apply_configuration(struct api_request *r, const struct value
 
 	TRY(decode_applied(r, &applied));
 	TRY(ownership_apply(r, r->type, before, &applied, ret));
-	if (type_is_custom(r->type))
+	if (type_is_custom(r->type)) {
 		TRY(check_nulls(r, before, ret));
+		TRY(codec_normalize(r->a, r->type, ret, NULL));
+	}
 	TRY(api_check_names(r, ret));
 	value_set_str(r->a, ret, "kind", type_name(r->type));
 	value_set_str(r->a, ret, "apiVersion",

@@ -200,6 +200,13 @@ static bool has_structural_error(const struct field_errors *e)
 	return false;
 }
 
+void custom_resource_skip_rules(struct field_errors *e)
+{
+	field_error_add(e, FIELD_ERROR_INVALID, "<nil>", "null",
+			"some validation rules were not checked because the object was "
+			"invalid; correct the existing errors to complete validation");
+}
+
 static void check_rules(struct field_errors *e, struct api_request *r, bool update)
 {
 	struct field_errors warnings = { .arena = e->arena };
@@ -207,9 +214,7 @@ static void check_rules(struct field_errors *e, struct api_request *r, bool upda
 	if (r->custom->root == NULL || !r->custom->root->has_rules)
 		return;
 	if (has_structural_error(e)) {
-		field_error_add(e, FIELD_ERROR_INVALID, "<nil>", "null",
-				"some validation rules were not checked because the object was "
-				"invalid; correct the existing errors to complete validation");
+		custom_resource_skip_rules(e);
 		return;
 	}
 	custom_rules_check(r->custom->root, &r->object, update ? &r->old : NULL, e, &warnings);

@@ -9,6 +9,8 @@
 
 /* Validates r->object and, if r->old is set, the change. */
 void custom_resource_validate(struct api_request *r, struct field_errors *errors);
+/* Adds the error that CEL rules were not checked because of the other errors. */
+void custom_resource_skip_rules(struct field_errors *e);
 /* Checks that apiVersion and kind of r->object match the request. Must run before the object is
  * converted to that version. */
 void custom_resource_check_kind(struct api_request *r, struct field_errors *errors);
