@@ -4,14 +4,11 @@
  * the CPU target; other metrics, conditions and the behaviour are kept in annotations, as JSON of
  * the v1 types (autoscaling.alpha.kubernetes.io/...).
  */
+#include <ctype.h>
+
 #include "api/machinery/convert.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
-
-#define METRICS         "autoscaling.alpha.kubernetes.io/metrics"
-#define CURRENT_METRICS "autoscaling.alpha.kubernetes.io/current-metrics"
-#define CONDITIONS      "autoscaling.alpha.kubernetes.io/conditions"
-#define BEHAVIOR        "autoscaling.alpha.kubernetes.io/behavior"
 
 /* Moves a member to another object under a new name. */
 static void move_member(struct arena *a, struct value *from, const char *name, struct value *to,
@@ -124,6 +121,22 @@ static void metric_to_v1(struct arena *a, struct value *metric, const struct met
 	}
 }
 
+/* v1 has no type of a target, and shows the absent value of an object as 0. */
+static void complete_target(struct arena *a, const struct metric_names *n, struct value *target)
+{
+	bool is_object = strcmp(n->source, "object") == 0;
+	const char *type = "AverageValue";
+
+	if (value_get(target, "averageUtilization") != NULL)
+		type = "Utilization";
+	else if (is_object ? value_get(target, "averageValue") == NULL
+			   : value_get(target, "value") != NULL)
+		type = "Value";
+	else if (value_is(value_get(target, "value"), "0"))
+		value_remove(target, "value");
+	value_set_str(a, target, "type", type);
+}
+
 static void metric_to_v2(struct arena *a, struct value *metric, const struct metric_names *names,
 			 const char *part)
 {
@@ -131,7 +144,7 @@ static void metric_to_v2(struct arena *a, struct value *metric, const struct met
 		struct value *source = value_get(metric, names[i].source);
 		struct value target = value_object();
 
-		if (source == NULL)
+		if (source == NULL || source->type != VALUE_OBJECT)
 			continue;
 		if (strcmp(names[i].source, "object") == 0)
 			move_member(a, source, "target", source, "describedObject");
@@ -141,40 +154,76 @@ static void metric_to_v2(struct arena *a, struct value *metric, const struct met
 		if (names[i].value != NULL)
 			move_member(a, source, names[i].value, &target, "value");
 		if (strcmp(part, "target") == 0)
-			value_set_str(a, &target, "type",
-				      value_get(&target, "averageUtilization") != NULL
-					      ? "Utilization"
-				      : value_get(&target, "averageValue") != NULL ? "AverageValue"
-										   : "Value");
+			complete_target(a, &names[i], &target);
 		value_set(a, source, part, target);
 		if (has_identifier(&names[i]))
 			identifier_to_v2(a, source, strcmp(names[i].source, "external") == 0);
 	}
 }
 
-/* Parses a JSON list from an annotation; invalid annotations are left unchanged. */
-static bool take_annotation(struct arena *a, struct value *v, const char *name, struct value *ret)
+/* Kubernetes writes the behavior with the field names of Go, which begin with a capital. */
+static void set_initials(struct arena *a, struct value *v, int (*to_case)(int c))
+{
+	for (uint32_t i = 0; i < value_item_count(v); i++)
+		set_initials(a, value_item(v, i), to_case);
+	for (uint32_t i = 0; i < value_member_count(v); i++) {
+		struct member *m = value_member_at(v, i);
+		char *key = arena_dup(a, m->key, m->key_len);
+
+		key[0] = (char)to_case((unsigned char)key[0]);
+		m->key = key;
+		set_initials(a, &m->value, to_case);
+	}
+	if (v->type == VALUE_OBJECT)
+		value_moved(v);
+}
+
+/* Removes an annotation. Returns whether it had JSON of this type; others are ignored. */
+static bool take_annotation(struct arena *a, struct value *v, const char *name,
+			    enum value_type type, struct value *ret)
 {
 	struct value *annotations = metadata_annotations(v);
 	struct value *text = value_get(annotations, name);
-	struct value parsed;
-	struct err *e;
+	scoped_err struct err *e = NULL;
 
 	if (text == NULL)
 		return false;
-	e = json_parse(a, value_bytes(text), &parsed);
-	if (e != NULL) {
-		err_free(e);
-		return false;
-	}
+	e = json_parse(a, value_bytes(text), ret);
 	value_remove(annotations, name);
 	if (annotations->len == 0)
 		value_remove(value_get(v, "metadata"), "annotations");
-	*ret = parsed;
-	return true;
+	return e == NULL && ret->type == type;
 }
 
-/* Converts the list to the JSON of the v1 type in the annotation. */
+/* An object with these members of another, and null for those that it lacks. */
+static struct value with_members(struct arena *a, const struct value *from,
+				 const char *const *names)
+{
+	struct value to = value_object();
+
+	if (from == NULL)
+		return value_null();
+	for (; *names != NULL; names++) {
+		const struct value *v = value_get(from, *names);
+
+		value_set(a, &to, *names, v == NULL ? value_null() : value_copy(a, v));
+	}
+	return to;
+}
+
+static void write_behavior(struct arena *a, const struct value *behavior, struct buf *out)
+{
+	static const char *const rules[] = { "stabilizationWindowSeconds", "selectPolicy",
+					     "policies", "tolerance", NULL };
+	struct value shown = value_object();
+
+	value_set(a, &shown, "scaleUp", with_members(a, value_get(behavior, "scaleUp"), rules));
+	value_set(a, &shown, "scaleDown", with_members(a, value_get(behavior, "scaleDown"), rules));
+	set_initials(a, &shown, toupper);
+	json_write(out, &shown);
+}
+
+/* Writes a list with elements of a v1 type, or the behavior, to the annotation. */
 static void put_annotation(struct arena *a, struct value *v, const char *name, struct value *list,
 			   const struct type *element)
 {
@@ -191,7 +240,7 @@ static void put_annotation(struct arena *a, struct value *v, const char *name, s
 		}
 		buf_add_byte(&text, ']');
 	} else {
-		codec_json_write(*element, list, NULL, &text);
+		write_behavior(a, list, &text);
 	}
 	value_set(a, annotations, name,
 		  value_text(BYTES(arena_dup(a, text.data, text.len), text.len)));
@@ -203,8 +252,6 @@ static void hpa_to_v1(struct arena *a, struct value *v)
 	const struct type status_type = type_builtin(K8S_AUTOSCALING_V1_METRIC_STATUS);
 	const struct type condition_type =
 		type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER_CONDITION);
-	const struct type behavior_type =
-		type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER_BEHAVIOR);
 	struct value others = value_list();
 	struct value current = value_list();
 	struct value *spec = value_need_object(a, v, "spec");
@@ -227,13 +274,13 @@ static void hpa_to_v1(struct arena *a, struct value *v)
 	}
 	value_remove(spec, "metrics");
 	if (others.len > 0)
-		put_annotation(a, v, METRICS, &others, &spec_type);
+		put_annotation(a, v, AUTOSCALER_METRICS, &others, &spec_type);
 	spec = value_get(v, "spec");
 	if (value_get(spec, "behavior") != NULL) {
 		struct value behavior = *value_get(spec, "behavior");
 
 		value_remove(spec, "behavior");
-		put_annotation(a, v, BEHAVIOR, &behavior, &behavior_type);
+		put_annotation(a, v, AUTOSCALER_BEHAVIOR, &behavior, NULL);
 	}
 	status = value_get(v, "status");
 	if (status == NULL)
@@ -252,26 +299,29 @@ static void hpa_to_v1(struct arena *a, struct value *v)
 	}
 	value_remove(status, "currentMetrics");
 	if (current.len > 0)
-		put_annotation(a, v, CURRENT_METRICS, &current, &status_type);
+		put_annotation(a, v, AUTOSCALER_CURRENT_METRICS, &current, &status_type);
 	status = value_get(v, "status");
 	if (value_count(value_get(status, "conditions")) > 0) {
 		struct value conditions = *value_get(status, "conditions");
 
 		value_remove(status, "conditions");
-		put_annotation(a, v, CONDITIONS, &conditions, &condition_type);
+		put_annotation(a, v, AUTOSCALER_CONDITIONS, &conditions, &condition_type);
 	}
 }
 
-static void add_cpu_metric(struct arena *a, struct value *list, const struct value *percentage)
+/* part: "target" or "current". */
+static void add_cpu_metric(struct arena *a, struct value *list, const char *part,
+			   const struct value *percentage)
 {
 	struct value target = value_object();
 	struct value resource = value_object();
 	struct value metric = value_object();
 
-	value_set_str(a, &target, "type", "Utilization");
+	if (strcmp(part, "target") == 0)
+		value_set_str(a, &target, "type", "Utilization");
 	value_set(a, &target, "averageUtilization", *percentage);
 	value_set_str(a, &resource, "name", "cpu");
-	value_set(a, &resource, "target", target);
+	value_set(a, &resource, part, target);
 	value_set_str(a, &metric, "type", "Resource");
 	value_set(a, &metric, "resource", resource);
 	value_append(a, list, metric);
@@ -281,34 +331,41 @@ static void hpa_to_v2(struct arena *a, struct value *v)
 {
 	struct value *spec = value_need_object(a, v, "spec");
 	struct value *percentage = value_get(spec, "targetCPUUtilizationPercentage");
+	const struct value default_percentage = value_int(80);
 	struct value metrics = value_list();
 	struct value list;
 	struct value *status;
 
-	if (percentage != NULL) {
-		add_cpu_metric(a, &metrics, percentage);
-		value_remove(spec, "targetCPUUtilizationPercentage");
-	}
-	if (take_annotation(a, v, METRICS, &list) && list.type == VALUE_LIST) {
+	if (take_annotation(a, v, AUTOSCALER_METRICS, VALUE_LIST, &list)) {
 		for (uint32_t i = 0; i < value_item_count(&list); i++) {
 			metric_to_v2(a, value_item(&list, i), spec_names, "target");
 			value_append(a, &metrics, *value_item(&list, i));
 		}
 	}
-	spec = value_get(v, "spec");
-	if (metrics.len > 0)
-		value_set(a, spec, "metrics", metrics);
-	if (take_annotation(a, v, BEHAVIOR, &list) && list.type == VALUE_OBJECT)
+	if (percentage != NULL)
+		add_cpu_metric(a, &metrics, "target", percentage);
+	else if (metrics.len == 0)
+		add_cpu_metric(a, &metrics, "target", &default_percentage);
+	value_remove(spec, "targetCPUUtilizationPercentage");
+	value_set(a, spec, "metrics", metrics);
+	if (take_annotation(a, v, AUTOSCALER_BEHAVIOR, VALUE_OBJECT, &list)) {
+		set_initials(a, &list, tolower);
 		value_set(a, value_get(v, "spec"), "behavior", list);
+	}
 	status = value_get(v, "status");
-	if (status != NULL)
+	percentage = value_get(status, "currentCPUUtilizationPercentage");
+	if (percentage != NULL) {
+		list = value_list();
+		add_cpu_metric(a, &list, "current", percentage);
 		value_remove(status, "currentCPUUtilizationPercentage");
-	if (take_annotation(a, v, CURRENT_METRICS, &list) && list.type == VALUE_LIST) {
+		value_set(a, status, "currentMetrics", list);
+	}
+	if (take_annotation(a, v, AUTOSCALER_CURRENT_METRICS, VALUE_LIST, &list)) {
 		for (uint32_t i = 0; i < value_item_count(&list); i++)
 			metric_to_v2(a, value_item(&list, i), status_names, "current");
 		value_set(a, value_need_object(a, v, "status"), "currentMetrics", list);
 	}
-	if (take_annotation(a, v, CONDITIONS, &list) && list.type == VALUE_LIST)
+	if (take_annotation(a, v, AUTOSCALER_CONDITIONS, VALUE_LIST, &list))
 		value_set(a, value_need_object(a, v, "status"), "conditions", list);
 }
 

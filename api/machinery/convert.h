@@ -9,6 +9,12 @@
 
 #include "api/machinery/codec/codec.h"
 
+/* The annotations of autoscaling/v1 for the spec and the status of v2. */
+#define AUTOSCALER_METRICS         "autoscaling.alpha.kubernetes.io/metrics"
+#define AUTOSCALER_BEHAVIOR        "autoscaling.alpha.kubernetes.io/behavior"
+#define AUTOSCALER_CURRENT_METRICS "autoscaling.alpha.kubernetes.io/current-metrics"
+#define AUTOSCALER_CONDITIONS      "autoscaling.alpha.kubernetes.io/conditions"
+
 /* Does nothing for equal types. ERR_UNIMPLEMENTED: no such conversion. */
 struct err *convert_value(struct arena *a, struct type from, struct type to,
 			  struct value *v) MUST_CHECK;

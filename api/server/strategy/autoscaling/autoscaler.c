@@ -5,6 +5,7 @@
  */
 #include "api/machinery/convert.h"
 #include "api/machinery/api_features.h"
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/strategies.h"
 
@@ -16,7 +17,8 @@ static const char *const types[] = { "ContainerResource", "External", "Object", 
 
 static bool has_group(struct bytes api_version)
 {
-	return api_version.len > 0 && memchr(api_version.data, '/', api_version.len) != NULL;
+	return api_version.len > 0 && api_version.data[0] != '/' &&
+	       memchr(api_version.data, '/', api_version.len) != NULL;
 }
 
 static bool is_api_version(struct bytes t)
@@ -257,9 +259,9 @@ static void check_spec(struct field_errors *e, const struct value *spec, const s
 	if (min != NULL && value_integer(max) < value_integer(min))
 		bad_int(e, ROOT("spec.maxReplicas"), value_integer(max),
 			"must be greater than or equal to `minReplicas`");
-	check_reference(e, ROOT("spec.scaleTargetRef"), value_get(spec, "scaleTargetRef"),
-			old == NULL || has_group(value_bytes(
-					       value_path(old, "scaleTargetRef.apiVersion"))));
+	check_reference(
+		e, ROOT("spec.scaleTargetRef"), value_get(spec, "scaleTargetRef"),
+		!value_is(value_path(spec, "scaleTargetRef.kind"), "ReplicationController"));
 	for (EACH(i, metrics)) {
 		const struct value *type = value_get(value_at(metrics, i), "type");
 
@@ -279,7 +281,8 @@ static struct value convert_to_v2(struct arena *a, const struct value *object)
 {
 	struct value copy = value_copy(a, object);
 
-	if (value_is(value_get(object, "apiVersion"), "autoscaling/v1"))
+	/* Defaults give every object of v2 a metric; a decoded one need not state its version. */
+	if (value_path(object, "spec.metrics") == NULL)
 		err_free(convert_value(
 			a, type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER),
 			type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER), &copy));
@@ -313,9 +316,35 @@ static void validate_autoscaler_status(const struct value *object, const struct 
 	check_not_negative(e, ROOT("status"), value_get(object, "status"), "desiredReplicas");
 }
 
+/* In autoscaling/v1, parts of spec and status are annotations. They are reset with the rest. */
+static void restore_annotation(struct api_request *r, const char *name)
+{
+	struct value *meta = value_need_object(r->a, &r->object, "metadata");
+
+	if (metadata_annotation(&r->object, name) != NULL ||
+	    metadata_annotation(&r->old, name) != NULL)
+		value_take(r->a, value_need_object(r->a, meta, "annotations"),
+			   metadata_annotations(&r->old), name);
+}
+
+static void keep_status(struct api_request *r)
+{
+	restore_annotation(r, AUTOSCALER_CURRENT_METRICS);
+	restore_annotation(r, AUTOSCALER_CONDITIONS);
+}
+
+static void keep_spec(struct api_request *r)
+{
+	restore_annotation(r, AUTOSCALER_METRICS);
+	restore_annotation(r, AUTOSCALER_BEHAVIOR);
+}
+
 const struct strategy autoscaler_strategy = {
 	.group = "autoscaling",
 	.kind = "HorizontalPodAutoscaler",
+	.prepare_create = keep_status,
+	.prepare_update = keep_status,
+	.prepare_status = keep_spec,
 	.validate = validate_autoscaler,
 	.validate_update = validate_autoscaler_update,
 	.validate_status = validate_autoscaler_status,
