@@ -155,6 +155,13 @@ static struct err *finish_checks(struct api_request *r, const struct field_error
 				  : status_invalid("meta.k8s.io", options_kind(r), "", errors);
 }
 
+/* grace: NULL if not given. Negative values count as one second. */
+static void set_grace(struct request_options *o, const struct value *grace)
+{
+	if (grace != NULL && grace->type == VALUE_INT)
+		o->grace_period_s = grace->integer < 0 ? 1 : grace->integer;
+}
+
 /* Refuses shapes that do not fit the request. */
 static struct err *check_shape(struct api_request *r)
 {
@@ -258,7 +265,7 @@ struct err *options_read(struct api_request *r, const struct query *q)
 	}
 	if (deletes && query_has(q, "gracePeriodSeconds")) {
 		TRY(query_number(r->a, q, "gracePeriodSeconds", &grace.integer));
-		options_set_grace(o, &grace);
+		set_grace(o, &grace);
 	}
 	if (deletes && query_has(q, "orphanDependents") && o->propagation[0] != '\0')
 		refuse_two_policies(o, &errors);
@@ -276,41 +283,27 @@ struct err *options_read(struct api_request *r, const struct query *q)
 	return finish_checks(r, &errors);
 }
 
-void options_set_grace(struct request_options *o, const struct value *grace)
-{
-	if (grace != NULL && grace->type == VALUE_INT)
-		o->grace_period_s = grace->integer < 0 ? 1 : grace->integer;
-}
-
-struct err *options_read_delete_body(struct api_request *r)
+struct err *options_take_delete(struct api_request *r, const struct value *body)
 {
 	struct request_options *o = &r->options;
 	struct field_errors errors = { .arena = r->a };
-	struct value body;
 	const struct value *v;
 
-	if (r->body.len == 0)
-		return NULL;
-	/* Options in a body replace those in the query. */
-	o->dry_run = false;
-	o->grace_period_s = -1;
-	o->propagation = "";
-	TRY(api_decode_body(r, type_builtin(K8S_META_V1_DELETE_OPTIONS), &body));
-	options_set_grace(o, value_get(&body, "gracePeriodSeconds"));
-	if (value_get(&body, "propagationPolicy") != NULL)
-		o->propagation = value_get_cstr(r->a, &body, "propagationPolicy");
-	v = value_get(&body, "orphanDependents");
-	if (v != NULL && value_get(&body, "propagationPolicy") != NULL)
+	set_grace(o, value_get(body, "gracePeriodSeconds"));
+	if (value_get(body, "propagationPolicy") != NULL)
+		o->propagation = value_get_cstr(r->a, body, "propagationPolicy");
+	v = value_get(body, "orphanDependents");
+	if (v != NULL && value_get(body, "propagationPolicy") != NULL)
 		refuse_two_policies(o, &errors);
 	else if (v != NULL)
 		o->propagation = value_true(v) ? "Orphan" : "Background";
-	v = value_get(&body, "preconditions");
+	v = value_get(body, "preconditions");
 	if (value_get(v, "uid") != NULL)
 		o->precondition_uid = value_get_cstr(r->a, v, "uid");
 	if (value_get(v, "resourceVersion") != NULL)
 		o->precondition_revision = value_get_cstr(r->a, v, "resourceVersion");
-	o->deletes_unreadable = value_true(value_get(&body, OPTION_DELETE_UNREADABLE));
-	v = value_get(&body, "dryRun");
+	o->deletes_unreadable = value_true(value_get(body, OPTION_DELETE_UNREADABLE));
+	v = value_get(body, "dryRun");
 	VALUE_FOR(item, v) {
 		o->dry_run = true;
 		if (!value_is(item, "All"))
@@ -320,4 +313,18 @@ struct err *options_read_delete_body(struct api_request *r)
 	}
 	check_propagation(o, &errors);
 	return finish_checks(r, &errors);
+}
+
+struct err *options_read_delete_body(struct api_request *r)
+{
+	struct value body;
+
+	if (r->body.len == 0)
+		return NULL;
+	/* Options in a body replace those in the query. */
+	r->options.dry_run = false;
+	r->options.grace_period_s = -1;
+	r->options.propagation = "";
+	TRY(api_decode_body(r, type_builtin(K8S_META_V1_DELETE_OPTIONS), &body));
+	return options_take_delete(r, &body);
 }

@@ -10,8 +10,8 @@
 struct err *options_read(struct api_request *r, const struct query *q) MUST_CHECK;
 /* Reads DeleteOptions from the body; they take precedence over the query. */
 struct err *options_read_delete_body(struct api_request *r) MUST_CHECK;
-/* Reads gracePeriodSeconds; NULL: not given. Negative values count as one second. */
-void options_set_grace(struct request_options *o, const struct value *grace);
+/* Adds decoded DeleteOptions, which may be NULL, to r->options. */
+struct err *options_take_delete(struct api_request *r, const struct value *body) MUST_CHECK;
 
 /* Before the defaults of a built-in r->object: they turn each empty item, two bytes of a request, into
  * hundreds. TOO_LARGE. (decode.c) */

@@ -52,6 +52,8 @@ static void set_finalizer(struct api_request *r, struct value *meta, const char 
 {
 	struct value *list = value_need_list(r->a, meta, "finalizers");
 
+	if (present && value_list_has(list, BYTES_STR(name)))
+		return;
 	for (size_t i = value_count(list); i-- > 0;) {
 		if (value_is(value_at(list, i), name))
 			value_remove_at(list, i);
@@ -108,6 +110,14 @@ static bool is_terminating(struct api_request *r)
 
 	return is_pod(r) && running > 0 && metadata_is_deleting(&r->old) &&
 	       (grace < 0 || grace >= running);
+}
+
+/* Further deletes of a namespace change nothing while its content is being deleted. */
+static bool is_emptying_namespace(const struct api_request *r)
+{
+	return type_eq(r->resource_type, type_builtin(K8S_CORE_V1_NAMESPACE)) &&
+	       metadata_is_deleting(&r->old) &&
+	       value_count(value_path(&r->old, "spec.finalizers")) > 0;
 }
 
 /* Grace period in seconds; only pods have one (podStrategy.CheckGracefulDelete). */
@@ -214,7 +224,8 @@ struct err *api_prepare_delete(struct api_request *r, bool *ret_done, bool *ret_
 	if (st != NULL && st->prepare_delete != NULL)
 		st->prepare_delete(r);
 	meta = value_need_object(r->a, &r->object, "metadata");
-	set_propagation(r, meta);
+	if (!is_emptying_namespace(r))
+		set_propagation(r, meta);
 	grace = get_grace_period(r);
 	held = value_count(value_get(meta, "finalizers")) > 0 || grace > 0 ||
 	       (strcmp(type_name(r->resource_type), "Namespace") == 0 &&
@@ -235,6 +246,10 @@ struct err *api_prepare_delete(struct api_request *r, bool *ret_done, bool *ret_
 		return NULL;
 	}
 	*ret_gone = true;
+	/* Finalizers that the policy drops are removed only with the object. */
+	if (!is_pod(r) || (metadata_is_deleting(&r->old) &&
+			   value_empty(value_get(meta, "deletionGracePeriodSeconds"))))
+		value_take(r->a, meta, value_get(&r->old, "metadata"), "finalizers");
 	if (is_pod(r)) /* The response shows the deletion. */
 		mark_deleting(r, meta, 0);
 	commit_expect_revision(r->a, &r->commit, key, r->old_revision);
@@ -289,11 +304,16 @@ static bool returns_object(const struct api_request *r)
 					     "ServiceAccount",
 					     "PersistentVolume",
 					     "PersistentVolumeClaim",
-					     "Node",
+					     "Namespace",
 					     "PodTemplate",
-					     "ReplicationController",
 					     "ResourceQuota" };
 
+	if (r->custom != NULL)
+		return false;
+	if (strcmp(r->at.group, "resource.k8s.io") == 0)
+		return true;
+	if (strcmp(r->at.group, "storage.k8s.io") == 0)
+		return strcmp(r->at.resource, "csistoragecapacities") != 0;
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		if (strcmp(kinds[i], type_name(r->resource_type)) == 0)
 			return r->at.group[0] == '\0';

@@ -175,41 +175,26 @@ static struct err *check_budgets(struct api_request *r)
 	return charge_budget(r, &budgets[0]);
 }
 
-static struct err *read_delete_options(struct api_request *r, const struct value *eviction)
-{
-	const struct value *o = value_get(eviction, "deleteOptions");
-
-	options_set_grace(&r->options, value_get(o, "gracePeriodSeconds"));
-	if (value_path(o, "preconditions.uid") != NULL)
-		r->options.precondition_uid = value_cstr(r->a, value_path(o, "preconditions.uid"));
-	if (value_path(o, "preconditions.resourceVersion") != NULL)
-		r->options.precondition_revision =
-			value_cstr(r->a, value_path(o, "preconditions.resourceVersion"));
-	if (value_count(value_get(o, "dryRun")) > 0)
-		r->options.dry_run = true;
-	return NULL;
-}
-
 /* Records the reason as a pod condition, which a Job's podFailurePolicy may evaluate. It is written
  * with the deletion. */
 static void add_disruption_condition(struct api_request *r)
 {
 	struct value *status = value_need_object(r->a, &r->old, "status");
 	struct value *conditions = value_need_list(r->a, status, "conditions");
-	const struct value *generation = value_path(&r->old, "metadata.generation");
+	struct value *earlier = condition_find(status, "DisruptionTarget");
 	struct value c = value_object();
 
-	for (size_t i = 0; i < value_count(conditions); i++)
-		if (value_is(value_get(value_at(conditions, i), "type"), "DisruptionTarget"))
-			return;
+	if (value_is(value_get(earlier, "status"), "True"))
+		return;
 	value_set_str(r->a, &c, "type", "DisruptionTarget");
-	if (generation != NULL)
-		value_set(r->a, &c, "observedGeneration", *generation);
 	value_set_str(r->a, &c, "status", "True");
 	value_set_str(r->a, &c, "lastTransitionTime", api_now_text(r));
 	value_set_str(r->a, &c, "reason", "EvictionByEvictionAPI");
 	value_set_str(r->a, &c, "message", "Eviction API: evicting");
-	value_append(r->a, conditions, c);
+	if (earlier != NULL)
+		*earlier = c;
+	else
+		value_append(r->a, conditions, c);
 }
 
 static struct err *prepare_eviction(struct api_request *r, bool *ret_done)
@@ -219,7 +204,7 @@ static struct err *prepare_eviction(struct api_request *r, bool *ret_done)
 
 	TRY(api_decode_body(r, r->type, &eviction));
 	TRY(api_check_url_name(r, &eviction));
-	TRY(read_delete_options(r, &eviction));
+	TRY(options_take_delete(r, value_get(&eviction, "deleteOptions")));
 	if (r->old.type == VALUE_NULL)
 		return status_not_found("", "pods", r->at.name);
 	TRY(check_budgets(r));
