@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: defaults of the core group that depend on other fields. Functions are named after
  * Kubernetes' messages. */
+#include <ctype.h>
 #include <stdio.h>
 
 #include "api/machinery/defaults.h"
 #include "api/machinery/quantity.h"
+
+#define REPOSITORY_BYTES_MAX 255
 
 static void set_if_empty(const struct defaults *d, struct value *v, const char *key,
 			 const char *text)
@@ -13,28 +16,88 @@ static void set_if_empty(const struct defaults *d, struct value *v, const char *
 		value_set_str(d->arena, v, key, text);
 }
 
-/* Always for the tag "latest", also if it is implied; IfNotPresent for other tags and for digests.
- * An invalid image name counts as one without tag; validation rejects it later. */
+static bool is_lower_or_digit(uint8_t c)
+{
+	return islower(c) || isdigit(c);
+}
+
+/* Runs of lower-case letters and digits, separated by one of "/._", by "__", or by dashes. */
+static bool is_repository_path(struct bytes path)
+{
+	size_t gap = 0; /* Bytes since the last letter or digit. */
+
+	for (size_t i = 0; i < path.len; i++) {
+		uint8_t c = path.data[i];
+
+		if (is_lower_or_digit(c)) {
+			gap = 0;
+			continue;
+		}
+		gap++;
+		if (i == 0 || (c != '/' && c != '.' && c != '_' && c != '-'))
+			return false;
+		if (gap > 1 && (c != path.data[i - 1] || !(c == '-' || (c == '_' && gap == 2))))
+			return false;
+	}
+	return path.len > 0 && gap == 0;
+}
+
+static bool is_registry(struct bytes host)
+{
+	const uint8_t *colon = memchr(host.data, ':', host.len);
+	size_t name_len = colon == NULL ? host.len : (size_t)(colon - host.data);
+
+	if (name_len == 0 || name_len + 1 == host.len)
+		return false;
+	if (host.data[0] == '[')
+		return true;
+	for (size_t i = 0; i < name_len; i++) {
+		if (!isalnum(host.data[i]) &&
+		    (i == 0 || (host.data[i] != '.' && host.data[i] != '-')))
+			return false;
+	}
+	for (size_t i = name_len + 1; i < host.len; i++) {
+		if (!isdigit(host.data[i]))
+			return false;
+	}
+	return true;
+}
+
+/* The name of an image without tag and digest. */
+static bool is_repository(struct bytes name)
+{
+	const uint8_t *slash = memchr(name.data, '/', name.len);
+	size_t host_len = slash == NULL ? 0 : (size_t)(slash - name.data);
+	size_t implied_len = slash == NULL ? strlen("library/") : 0;
+
+	if (is_registry(BYTES(name.data, host_len)))
+		name = BYTES(slash + 1, name.len - host_len - 1);
+	return implied_len + name.len <= REPOSITORY_BYTES_MAX && is_repository_path(name);
+}
+
+/* Always for the tag "latest", also if it is implied; IfNotPresent for other tags, for digests, and
+ * for invalid names, such as placeholders that a webhook replaces. */
 static const char *default_pull_policy(struct bytes image)
 {
 	const uint8_t *at = image.len == 0 ? NULL : memchr(image.data, '@', image.len);
 	size_t name_end = at == NULL ? image.len : (size_t)(at - image.data);
 	size_t colon = name_end;
+	bool is_latest = at == NULL && image.len > 0;
 
-	if (image.len == 0 || memmem(image.data, name_end, "//", 2) != NULL)
-		return "IfNotPresent";
 	while (colon > 0 && image.data[colon - 1] != ':' && image.data[colon - 1] != '/')
 		colon--;
-	if (colon > 0 && image.data[colon - 1] == ':')
-		return bytes_eq_str(BYTES(image.data + colon, name_end - colon), "latest")
-			       ? "Always"
-			       : "IfNotPresent";
-	return at == NULL ? "Always" : "IfNotPresent";
+	if (colon > 0 && image.data[colon - 1] == ':') {
+		is_latest = bytes_eq_str(BYTES(image.data + colon, name_end - colon), "latest");
+		name_end = colon - 1;
+	}
+	return is_latest && is_repository(BYTES(image.data, name_end)) ? "Always" : "IfNotPresent";
 }
 
 void defaults_core_v1_container(const struct defaults *d, struct value *v)
 {
-	set_if_empty(d, v, "imagePullPolicy", default_pull_policy(value_get_bytes(v, "image")));
+	if (value_empty(value_get(v, "imagePullPolicy")))
+		value_set_str(d->arena, v, "imagePullPolicy",
+			      default_pull_policy(value_get_bytes(v, "image")));
 }
 
 void defaults_core_v1_ephemeral_container_common(const struct defaults *d, struct value *v)

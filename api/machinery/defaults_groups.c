@@ -42,11 +42,13 @@ void defaults_apps_v1_deployment_strategy(const struct defaults *d, struct value
 void defaults_apps_v1_daemon_set_update_strategy(const struct defaults *d, struct value *v)
 {
 	struct value *rolling;
+	/* With OnDelete, both numbers of an existing rollingUpdate default to 0. */
+	bool rolls = is_rolling(d, v);
 
-	if (!is_rolling(d, v))
+	if (!rolls && is_absent(v, "rollingUpdate"))
 		return;
 	rolling = value_need_object(d->arena, v, "rollingUpdate");
-	set_if_absent(d, rolling, "maxUnavailable", value_int(1));
+	set_if_absent(d, rolling, "maxUnavailable", value_int(rolls ? 1 : 0));
 	set_if_absent(d, rolling, "maxSurge", value_int(0));
 }
 

@@ -48,8 +48,7 @@ void name_dns_label(struct field_errors *errors, const char *path, struct bytes 
 
 void name_ip(struct field_errors *errors, const char *path, struct bytes name, bool prefix)
 {
-	if (!prefix)
-		check_name(errors, path, name, prefix, FORMAT_IP_STRICT);
+	check_name(errors, path, name, false, FORMAT_IP_STRICT);
 }
 
 void name_path_segment(struct field_errors *errors, const char *path, struct bytes name,

@@ -337,7 +337,11 @@ const struct value *text_or_empty(const struct value *v)
 void check_immutable_text(struct field_errors *e, const struct field_path *p, const struct value *v,
 			  const struct value *old)
 {
-	if (value_empty(v) && value_empty(old))
+	/* Stored objects have a 0 only where it differs from no number. */
+	bool is_number =
+		(v != NULL && v->type == VALUE_INT) || (old != NULL && old->type == VALUE_INT);
+
+	if (!is_number && value_empty(v) && value_empty(old))
 		return;
 	if (v == NULL || old == NULL || !value_equal(e->arena, v, old))
 		bad_value(e, p, v, IMMUTABLE);

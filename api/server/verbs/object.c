@@ -179,7 +179,7 @@ static void restore_system_fields(struct api_request *r, struct value *meta,
 {
 	static const char *const owned[] = { "creationTimestamp", "generation" };
 	/* Filled in if omitted; other values are refused by validation. */
-	static const char *const filled[] = { "uid", "generateName", "deletionGracePeriodSeconds" };
+	static const char *const filled[] = { "uid", "deletionGracePeriodSeconds" };
 
 	value_remove(meta, "selfLink");
 	for (size_t i = 0; i < ARRAY_SIZE(owned); i++)
@@ -188,9 +188,10 @@ static void restore_system_fields(struct api_request *r, struct value *meta,
 	if (value_get(old, "deletionTimestamp") != NULL)
 		value_take(r->a, meta, old, "deletionTimestamp");
 	for (size_t i = 0; i < ARRAY_SIZE(filled); i++) {
-		const struct value *v = value_get(old, filled[i]);
+		const struct value *v = value_get(old, filled[i]),
+				   *given = value_get(meta, filled[i]);
 
-		if (v != NULL && value_empty(value_get(meta, filled[i])))
+		if (v != NULL && (given == NULL || value_is(given, "")))
 			value_set(r->a, meta, filled[i], *v);
 	}
 }
@@ -234,7 +235,7 @@ static const struct {
 static void restore_status_metadata(struct api_request *r)
 {
 	if ((r->kind->flags & KIND_CUSTOM) != 0)
-		restore_meta(r, META_FOR_STATUS);
+		restore_meta(r, META_FOR_STATUS " generateName deletionGracePeriodSeconds");
 	for (size_t i = 0; i < ARRAY_SIZE(status_metadata); i++) {
 		if (strcmp(status_metadata[i].group, r->at.group) == 0 &&
 		    strcmp(status_metadata[i].resource, r->at.resource) == 0)

@@ -8,6 +8,7 @@
 #include "api/machinery/patch/managed_scale.h"
 #include "api/machinery/selector.h"
 #include "api/server/options.h"
+#include "api/server/strategy/rules.h"
 #include "api/server/verbs/ownership.h"
 #include "api/server/verbs/subresource.h"
 #include "base/limits.h"
@@ -108,11 +109,14 @@ static struct err *check_scale(struct api_request *r, const struct value *scale)
 	const char *uid = metadata_uid(r->a, scale);
 	const char *old_uid = metadata_uid(r->a, &r->old);
 
-	if (wanted < 0) {
+	if (r->custom == NULL)
+		validate_object_meta(value_get(scale, "metadata"), true, name_dns_subdomain,
+				     "metadata", &errors);
+	if (wanted < 0)
 		field_invalid_int(&errors, "spec.replicas", wanted,
 				  "must be greater than or equal to 0");
+	if (errors.count > 0)
 		return status_invalid("autoscaling", "Scale", r->at.name, &errors);
-	}
 	if (uid[0] != '\0' && strcmp(uid, old_uid) != 0)
 		return status_conflict(
 			r->at.group, r->at.resource, r->at.name,

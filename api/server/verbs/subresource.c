@@ -170,52 +170,6 @@ void bindings_run(struct api_request *r)
 	run_binding(r);
 }
 
-/* ---- namespaces/finalize: changes spec.finalizers; without finalizers a terminating namespace is
- * deleted ---- */
-
-static struct err *prepare_finalize(struct api_request *r, bool *ret_done)
-{
-	const char *key = request_key(r, r->at.name);
-	struct admission ad = { .r = r, .operation = OPERATION_UPDATE };
-	struct value body;
-
-	TRY(api_decode_body(r, r->type, &body));
-	TRY(api_check_names(r, &body));
-	if (r->old.type == VALUE_NULL)
-		return status_not_found("", "namespaces", r->at.name);
-	r->object = body;
-	TRY(api_check_size(r, r->type));
-	TRY(api_check_uid(r));
-	TRY(api_check_revision(r, false));
-	TRY(api_admit_mutate(&ad));
-	body = r->object;
-	r->object = value_copy(r->a, &r->old);
-	value_take(r->a, value_need_object(r->a, &r->object, "spec"), value_get(&body, "spec"),
-		   "finalizers");
-	TRY(api_admit_validate(&ad));
-	commit_expect_revision(r->a, &r->commit, key, r->old_revision);
-	if (metadata_is_deleting(&r->object) &&
-	    value_count(value_path(&r->object, "spec.finalizers")) == 0 &&
-	    value_count(value_path(&r->object, "metadata.finalizers")) == 0)
-		return api_commit_delete(r, key);
-	commit_put(r->a, &r->commit, key, encode_for_store(r, &r->object));
-	return NULL;
-}
-
-static void respond_finalized(struct api_request *r, int64_t revision)
-{
-	respond_object(r, 200, r->type, &r->object, (uint64_t)revision);
-}
-
-static void run_finalize(struct api_request *r)
-{
-	static const struct write write = { .prepare = prepare_finalize,
-					    .respond = respond_finalized,
-					    .retry_conflict = true };
-
-	write_begin(r, &write, request_key(r, r->at.name));
-}
-
 /* ---- the table ---- */
 
 static const struct {
@@ -226,7 +180,6 @@ static const struct {
 	{ NULL, "scale", scale_run },
 	{ "pods", "binding", run_binding },
 	{ "pods", "eviction", eviction_run },
-	{ "namespaces", "finalize", run_finalize },
 	{ "serviceaccounts", "token", token_request_run },
 	/* Served by the node's agent. */
 	{ "pods", "log", node_proxy_run },
@@ -239,6 +192,7 @@ static const struct {
 	{ "services", "proxy", node_proxy_run },
 	/* Served by the verbs of the resource itself. */
 	{ NULL, "status", NULL },
+	{ "namespaces", "finalize", NULL },
 	{ "pods", "ephemeralcontainers", NULL },
 	{ "pods", "resize", NULL },
 	{ "certificatesigningrequests", "approval", NULL },

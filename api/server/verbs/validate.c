@@ -50,29 +50,69 @@ void api_validate_create(struct api_request *r, const struct strategy *st,
 		validate_generic_meta(meta, is_namespaced(r), check_new_name, "metadata", errors);
 }
 
+typedef void update_check(struct api_request *r, const struct strategy *st,
+			  const struct value *object, struct field_errors *errors);
+
 static void validate_update_of_kind(struct api_request *r, const struct strategy *st,
-				    struct field_errors *errors)
+				    const struct value *object, struct field_errors *errors)
 {
 	if (st->validate_update != NULL) {
-		st->validate_update(&r->object, &r->old, errors);
+		st->validate_update(object, &r->old, errors);
 		return;
 	}
 	if (st->validate != NULL)
-		st->validate(&r->object, errors);
+		st->validate(object, errors);
 	else
-		check_by_schema(errors, ROOT(""), r->resource_type, &r->object);
-	check_object_meta_update(errors, &r->object, &r->old);
-	check_update_by_schema(errors, ROOT(""), r->resource_type, &r->object, &r->old);
+		check_by_schema(errors, ROOT(""), r->resource_type, object);
+	check_object_meta_update(errors, object, &r->old);
+	check_update_by_schema(errors, ROOT(""), r->resource_type, object, &r->old);
 }
 
 static void validate_status_of_kind(struct api_request *r, const struct strategy *st,
-				    struct field_errors *errors)
+				    const struct value *object, struct field_errors *errors)
 {
 	if (st->validate_status != NULL)
-		st->validate_status(&r->object, &r->old, errors);
+		st->validate_status(object, &r->old, errors);
 	else
-		check_object_meta_update(errors, &r->object, &r->old);
-	if (st != NULL && st->validate_status_request != NULL && errors->count == 0)
+		check_object_meta_update(errors, object, &r->old);
+}
+
+static struct bytes describe_error(struct arena *a, const struct field_error *e)
+{
+	const char *text = arena_printf(a, "%d %s\n%s\n%s", (int)e->type, e->path,
+					e->value == NULL ? "" : e->value, e->detail);
+
+	return BYTES_STR(text);
+}
+
+/*
+ * An earlier release may have stored an object that breaks a newer rule. It must stay writable, so
+ * an update passes if the unchanged object has each of its errors too.
+ */
+static void check_sparing_stored(struct api_request *r, const struct strategy *st,
+				 update_check *check, struct field_errors *errors)
+{
+	struct field_errors stored = { .arena = r->a };
+	struct value known = value_object();
+
+	check(r, st, &r->object, errors);
+	if (errors->count == 0 || field_errors_full(errors))
+		return;
+	check(r, st, &r->old, &stored);
+	for (size_t i = 0; i < stored.count; i++)
+		text_once(r->a, &known, describe_error(r->a, &stored.items[i]));
+	for (size_t i = 0; i < errors->count; i++) {
+		if (value_get_key(&known, describe_error(r->a, &errors->items[i])) == NULL)
+			return;
+	}
+	errors->count = 0;
+}
+
+static void validate_status(struct api_request *r, const struct strategy *st,
+			    struct field_errors *errors)
+{
+	check_sparing_stored(r, st, validate_status_of_kind, errors);
+	if (st->validate_status_request != NULL && errors->count == 0)
 		st->validate_status_request(r, errors);
 }
 
@@ -86,11 +126,11 @@ void api_validate_update(struct api_request *r, const struct strategy *st,
 	if (r->custom != NULL)
 		custom_resource_validate(r, errors);
 	else if (strcmp(r->at.subresource, "status") == 0)
-		validate_status_of_kind(r, st, errors);
+		validate_status(r, st, errors);
 	else if (strcmp(r->at.subresource, "ephemeralcontainers") == 0)
 		validate_ephemeral_containers(&r->object, &r->old, errors);
 	else if (strcmp(r->at.subresource, "resize") == 0)
 		validate_resize(&r->object, &r->old, errors);
 	else
-		validate_update_of_kind(r, st, errors);
+		check_sparing_stored(r, st, validate_update_of_kind, errors);
 }

@@ -287,3 +287,67 @@ TEST(strategy_corners, unusual_objects_cause_warnings)
 		CHECK_STR(world_warnings(&a, &r), rows[i].want);
 	}
 }
+
+#define UNNAMED_SECRET(size)                                                                       \
+	"{spec: {accessModes: [ReadWriteOnce], capacity: {storage: " size                          \
+	"}, iscsi: {targetPortal: a, iqn: 'iqn.2020-01.test.a:b', secretRef: {}}}}"
+
+TEST(strategy_corners, errors_of_the_stored_object_alone_refuse_no_update)
+{
+	static const struct strategy_case rows[] = {
+		{ "v1 PersistentVolume", NULL, UNNAMED_SECRET("1"),
+		  "spec.iscsi.secretRef.name: Required value", NULL },
+		{ "v1 PersistentVolume", UNNAMED_SECRET("1"), UNNAMED_SECRET("2"), "", NULL },
+		{ "v1 PersistentVolume", UNNAMED_SECRET("1"), UNNAMED_SECRET("0"),
+		  "[spec.capacity[storage]: Invalid value: \"0\": must be greater than zero, "
+		  "spec.iscsi.secretRef.name: Required value]",
+		  NULL },
+		{ "storage.k8s.io/v1 VolumeAttachment", "{status: {attachError: {errorCode: -1}}}",
+		  "{status: {attached: true, attachError: {errorCode: -1}}}", "", "status" },
+		{ "storage.k8s.io/v1 VolumeAttachment", "{status: {attachError: {errorCode: -1}}}",
+		  "{status: {attachError: {errorCode: -2}}}",
+		  "status.attachError.errorCode: Invalid value: -2: must be greater than or equal "
+		  "to 0",
+		  "status" },
+	};
+
+	STRATEGY_CHECK_ALL(rows);
+}
+
+#define ALLOCATED "allocation: {devices: {results: [{driver: a.test, pool: a, device: a}]}}"
+
+TEST(strategy_corners, seldom_used_fields_are_checked)
+{
+	static const struct strategy_case rows[] = {
+		{ "certificates.k8s.io/v1 CertificateSigningRequest", "{}",
+		  "{status: {conditions: [{type: a, status: 'True'}, {type: a}]}}",
+		  "[status.conditions[1].status: Required value, status.conditions[1].type: "
+		  "Duplicate value: \"a\"]",
+		  "status" },
+		{ "resource.k8s.io/v1 ResourceClaim", "{status: {" ALLOCATED "}}",
+		  "{status: {" ALLOCATED ", devices: [{driver: a.test, pool: a, device: a, "
+		  "networkData: {ips: [192.0.2.1/24, a]}}]}}",
+		  "status.devices[0].networkData.ips[1]: Invalid value: \"a\": must be an address "
+		  "with the length of its prefix, such as 192.0.2.1/24",
+		  "status" },
+		{ "storage.k8s.io/v1 VolumeAttachment", NULL,
+		  "{spec: {attacher: a, nodeName: a, source: {inlineVolumeSpec: {accessModes: "
+		  "[ReadWriteOnce], csi: {driver: a, volumeHandle: a}, nodeAffinity: {}}}}}",
+		  "spec.source.inlineVolumeSpec.nodeAffinity: Forbidden: may not be specified in "
+		  "the context of inline volumes",
+		  NULL },
+		{ "events.k8s.io/v1 Event", NULL,
+		  "{eventTime: '2020-01-01T00:00:00.000000Z', type: Normal, action: a, reason: a, "
+		  "reportingController: a, reportingInstance: a, regarding: {namespace: d}, "
+		  "deprecatedSource: {host: ''}}",
+		  "", NULL },
+		{ "networking.k8s.io/v1 IPAddress", NULL,
+		  "{metadata: {name: 192.0.2.1, generateName: a}, spec: {parentRef: {resource: a, "
+		  "name: a}}}",
+		  "metadata.generateName: Invalid value: \"a\": must be a valid IP address, (e.g. "
+		  "10.9.8.7 or 2001:db8::ffff)",
+		  NULL },
+	};
+
+	STRATEGY_CHECK_ALL(rows);
+}

@@ -5,6 +5,7 @@
  */
 #include "api/server/policy/policy.h"
 #include "api/server/strategy/admissionregistration/admission_rules.h"
+#include "api/server/strategy/object_meta.h"
 
 #define GROUP "admissionregistration.k8s.io"
 
@@ -100,8 +101,8 @@ static void check_spec(struct field_errors *e, const struct value *object)
 
 static void validate_policy(const struct value *object, struct field_errors *e)
 {
-	validate_object_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
-			     e);
+	validate_generic_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
+			      e);
 	check_spec(e, object);
 }
 
@@ -127,8 +128,8 @@ static void validate_binding(const struct value *object, struct field_errors *e)
 			   *matching = value_get(spec, "matchResources");
 	const struct field_path *p = ROOT("spec");
 
-	validate_object_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
-			     e);
+	validate_generic_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
+			      e);
 	check_required_format(e, p, spec, "policyName", FORMAT_DNS1123_SUBDOMAIN);
 	check_param_ref(e, IN(p, "paramRef"), value_get(spec, "paramRef"));
 	if (matching == NULL)

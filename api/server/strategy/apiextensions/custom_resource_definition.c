@@ -327,8 +327,6 @@ static void check_name(struct field_errors *e, const char *path, const struct va
 	struct bytes text = value_bytes(v);
 	const char *wrong;
 
-	if (text.len == 0)
-		return;
 	wrong = format_joined(e->arena, FORMAT_DNS1035_LABEL,
 			      mixed ? lower_case(e->arena, text) : text, ",");
 	if (wrong[0] != '\0')
@@ -343,9 +341,11 @@ static void check_names(struct field_errors *e, const char *path, const struct v
 	static const char *const lists[] = { "shortNames", "categories" };
 	const struct value *kind = value_get(names, "kind"), *list = value_get(names, "listKind");
 
-	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
-		check_name(e, path_child(e->arena, path, texts[i]), value_get(names, texts[i]),
-			   i >= 2);
+	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+		if (!value_empty(value_get(names, texts[i])))
+			check_name(e, path_child(e->arena, path, texts[i]),
+				   value_get(names, texts[i]), i >= 2);
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		const struct value *v = value_get(names, lists[i]);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: APIService (kube-aggregator, pkg/apis/apiregistration/validation). */
 #include "api/server/strategy/strategies.h"
+#include "api/server/strategy/object_meta.h"
 #include "api/server/verbs/verbs.h"
 
 #define GROUP_PRIORITY_MAX   20000
@@ -65,8 +66,8 @@ static void validate_api_service(const struct value *object, struct field_errors
 			   *version = value_get(spec, "version");
 	const struct field_path *p = ROOT("spec");
 
-	validate_object_meta(value_get(object, "metadata"), false, name_path_segment, "metadata",
-			     e);
+	validate_generic_meta(value_get(object, "metadata"), false, name_path_segment, "metadata",
+			      e);
 	check_name(e, object);
 	if (value_empty(group) && !value_is(version, "v1"))
 		bad_required(e, IN(p, "group"),
@@ -81,7 +82,8 @@ static void validate_api_service(const struct value *object, struct field_errors
 static void validate_api_service_update(const struct value *object, const struct value *old,
 					struct field_errors *e)
 {
-	check_object_meta_update(e, object, old);
+	validate_generic_meta_update(value_get(object, "metadata"), value_get(old, "metadata"),
+				     "metadata", e);
 	validate_api_service(object, e);
 }
 
@@ -91,7 +93,8 @@ static void validate_api_service_status(const struct value *object, const struct
 	static const char *const states[] = { "True", "False", "Unknown", NULL };
 	const struct value *conditions = value_path(object, "status.conditions");
 
-	check_object_meta_update(e, object, old);
+	validate_generic_meta_update(value_get(object, "metadata"), value_get(old, "metadata"),
+				     "metadata", e);
 	for (EACH(i, conditions)) {
 		const struct value *status = value_get(value_at(conditions, i), "status");
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "api/machinery/metadata.h"
+#include "api/machinery/gates.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/apps/workload.h"
@@ -141,6 +142,7 @@ static void prepare_daemon_set_update(struct api_request *r)
 			   *before = value_path(&r->old, "spec.template");
 	int64_t n = read_generation(r);
 
+	gates_drop(r->resource_type, &r->object, &r->old); /* Such fields are no change. */
 	if (!semantic_equal(type_builtin(K8S_CORE_V1_POD_TEMPLATE_SPEC), pod_template, before))
 		n++;
 	set_generation(r, max(n, 1));

@@ -100,8 +100,7 @@ static void check_spec(struct field_errors *e, const struct value *spec,
 
 	check_schedule(e, spec, old_spec);
 	check_not_negative(e, ROOT("spec"), spec, "startingDeadlineSeconds");
-	if (zone != NULL && (old_spec == NULL ||
-			     !bytes_eq(value_bytes(zone), value_get_bytes(old_spec, "timeZone"))))
+	if (zone != NULL && !value_equal(e->arena, zone, value_get(old_spec, "timeZone")))
 		check_time_zone(e, zone);
 	check_required_enum(e, ROOT("spec"), spec, "concurrencyPolicy", policies);
 	check_job_spec(e, p, job, value_path(old_spec, "jobTemplate.spec"));

@@ -4,6 +4,7 @@
  * so that an existing invalid status can still be updated (Kubernetes: JobStatusValidationOptions).
  */
 #include "api/machinery/timestamp.h"
+#include "api/machinery/condition.h"
 #include "api/server/strategy/batch/job_rules.h"
 
 struct job_view {
@@ -15,10 +16,12 @@ struct job_view {
 
 static bool has_condition(const struct value *status, const char *type)
 {
-	return value_is(
-		value_get(list_find(value_get(status, "conditions"), "type", BYTES_STR(type)),
-			  "status"),
-		"True");
+	VALUE_FOR(condition, value_get(status, "conditions")) {
+		if (value_is(value_get(condition, "type"), type) &&
+		    value_is(value_get(condition, "status"), "True"))
+			return true;
+	}
+	return false;
 }
 
 static bool is_field_changed(const struct job_view *v, const char *name)
@@ -97,13 +100,15 @@ static void check_end(struct field_errors *e, const struct job_view *v)
 	if (v->complete && v->failure_target && (newly_complete || !v->was_failure_target))
 		bad_field(e, "status.conditions",
 			  "cannot set Complete=True and FailureTarget=true conditions");
-	if (end != NULL && !v->complete && is_field_changed(v, "completionTime"))
+	if (end != NULL && !v->complete &&
+	    (v->was_complete || is_field_changed(v, "completionTime")))
 		bad_value(e, ROOT("status.completionTime"), end,
 			  "cannot set completionTime when there is no Complete=True condition");
-	if (end == NULL && v->complete && newly_complete)
+	if (end == NULL && v->complete && (newly_complete || is_field_changed(v, "completionTime")))
 		bad_required(e, ROOT("status.completionTime"),
 			     "completionTime is required for Complete jobs");
-	if (end != NULL && start != NULL && is_field_changed(v, "completionTime") &&
+	if (end != NULL && start != NULL &&
+	    (is_field_changed(v, "completionTime") || is_field_changed(v, "startTime")) &&
 	    is_before(end, start))
 		bad_value(e, ROOT("status.completionTime"), end,
 			  "must be equal to or after `startTime`");
@@ -117,6 +122,14 @@ static void check_end(struct field_errors *e, const struct job_view *v)
 			  "condition");
 }
 
+static bool needs_no_start(const struct value *spec)
+{
+	const struct value *completions = value_get(spec, "completions");
+
+	return value_true(value_get(spec, "suspend")) && completions != NULL &&
+	       value_integer(completions) == 0;
+}
+
 static void check_finished(struct field_errors *e, const struct job_view *v)
 {
 	bool newly = (v->complete && !v->was_complete) || (v->failed && !v->was_failed);
@@ -128,7 +141,7 @@ static void check_finished(struct field_errors *e, const struct job_view *v)
 		return;
 	if (value_integer(active) > 0 && (newly || is_field_changed(v, "active")))
 		bad_value(e, ROOT("status.active"), active, "active>0 is invalid for finished job");
-	if (value_get(v->status, "startTime") == NULL &&
+	if (value_get(v->status, "startTime") == NULL && !needs_no_start(v->spec) &&
 	    (newly || is_field_changed(v, "startTime")))
 		bad_required(e, ROOT("status.startTime"), "startTime is required for finished job");
 	if ((value_count(value_get(uncounted, "succeeded")) > 0 ||
@@ -172,7 +185,8 @@ static void check_indexes(struct field_errors *e, const struct job_view *v)
 	    is_field_changed(v, "completedIndexes"))
 		bad_value(e, ROOT("status.completedIndexes"), completed,
 			  "cannot set non-empty completedIndexes when non-indexed completion mode");
-	if (!per_index && failed != NULL && is_field_changed(v, "failedIndexes"))
+	if (!per_index && failed != NULL &&
+	    !value_equal(v->arena, failed, value_get(v->old, "failedIndexes")))
 		bad_value(e, ROOT("status.failedIndexes"), failed,
 			  "cannot set non-null failedIndexes when backoffLimitPerIndex is null");
 	if (failed == NULL ||
@@ -217,6 +231,12 @@ static void check_against_old(struct field_errors *e, const struct job_view *v,
 	};
 	const struct value *end = value_get(v->status, "completionTime"),
 			   *start = value_get(v->status, "startTime");
+	/* Such a Job can be scaled down, and then forgets its higher indexes. */
+	bool is_elastic =
+		job_is_indexed(v->spec) && value_equal(v->arena, value_get(v->spec, "completions"),
+						       value_get(v->spec, "parallelism"));
+	bool resumes =
+		has_condition(v->old, "Suspended") && condition_is(v->status, "Suspended", "False");
 
 	for (size_t i = 0; i < ARRAY_SIZE(terminal); i++) {
 		if (terminal[i].was && !terminal[i].is)
@@ -229,15 +249,16 @@ static void check_against_old(struct field_errors *e, const struct job_view *v,
 	    value_integer(value_get(v->old, "failed")))
 		bad_int(e, ROOT("status.failed"), value_integer(value_get(v->status, "failed")),
 			"cannot decrease the failed counter");
-	if (value_integer(value_get(v->status, "succeeded")) <
-	    value_integer(value_get(v->old, "succeeded")))
+	if (!is_elastic && value_integer(value_get(v->status, "succeeded")) <
+				   value_integer(value_get(v->old, "succeeded")))
 		bad_int(e, ROOT("status.succeeded"),
 			value_integer(value_get(v->status, "succeeded")),
 			"cannot decrease the succeeded counter");
-	if (value_get(v->old, "completionTime") != NULL && is_field_changed(v, "completionTime"))
+	if (value_get(v->old, "completionTime") != NULL && end != NULL &&
+	    is_field_changed(v, "completionTime"))
 		bad_value(e, ROOT("status.completionTime"), end, IMMUTABLE);
 	if (value_get(v->old, "startTime") != NULL && is_field_changed(v, "startTime") &&
-	    !value_true(value_path(old_job, "spec.suspend")))
+	    !resumes && !value_true(value_path(old_job, "spec.suspend")))
 		bad_value(e, ROOT("status.startTime"), start,
 			  "field is immutable for unsuspended job once set");
 	if (v->was_criteria_met && !v->criteria_met)

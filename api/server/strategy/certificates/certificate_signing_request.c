@@ -188,7 +188,10 @@ static void validate_signing_request(const struct value *object, struct field_er
 static void check_decisions(const struct value *object, const struct value *old,
 			    struct field_errors *e)
 {
-	static const char *const types[] = { "Approved", "Denied", "Failed" };
+	static const char *const types[] = { "Approved", "Denied", "Failed", NULL };
+	static const char *const any_status[] = { "False", "True", "Unknown", NULL };
+	static const char *const only_true[] = { "True", NULL };
+	struct value seen = value_object();
 	const struct value *conditions = value_path(object, "status.conditions");
 	const struct value *before = value_path(old, "status.conditions");
 	bool approved = false, denied = false;
@@ -199,19 +202,17 @@ static void check_decisions(const struct value *object, const struct value *old,
 
 		if (value_empty(type))
 			bad_required(e, IN(p, "type"), "");
-		for (size_t j = 0; j < ARRAY_SIZE(types); j++) {
-			if (value_is(type, types[j]) && !value_is(value_get(c, "status"), "True"))
-				bad_text(e, IN(p, "status"), value_get_bytes(c, "status"),
-					 "must be \"True\" for Approved, Denied, or Failed "
-					 "conditions");
-		}
+		check_required_enum(e, p, c, "status",
+				    text_in(value_bytes(type), types) ? only_true : any_status);
 		approved = approved || value_is(type, "Approved");
 		denied = denied || value_is(type, "Denied");
 		if (approved && denied && (value_is(type, "Approved") || value_is(type, "Denied")))
 			bad_text(e, IN(p, "type"), value_bytes(type),
 				 "Approved and Denied conditions are mutually exclusive");
+		if (!text_once(e->arena, &seen, value_bytes(type)))
+			bad_duplicate(e, IN(p, "type"), text_or_empty(type));
 	}
-	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
+	for (size_t i = 0; types[i] != NULL; i++) {
 		if (count_conditions(conditions, types[i]) < count_conditions(before, types[i]))
 			bad_forbidden(e, ROOT("status.conditions"),
 				      "updates may not remove a condition of type \"%s\"",

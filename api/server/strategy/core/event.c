@@ -100,6 +100,16 @@ static void check_series(struct field_errors *e, const struct value *series)
 		bad_required(e, ROOT("series.lastObservedTime"), "");
 }
 
+/* Also a struct of empty fields. */
+static bool is_unset(const struct value *v)
+{
+	for (uint32_t i = 0; i < value_member_count(v); i++) {
+		if (!value_empty(&value_member_at(v, i)->value))
+			return false;
+	}
+	return value_member_count(v) > 0 || value_empty(v);
+}
+
 static void check_new_fields(struct field_errors *e, const struct value *object)
 {
 	static const struct {
@@ -119,7 +129,7 @@ static void check_new_fields(struct field_errors *e, const struct value *object)
 		bad_value(e, ROOT("type"), &empty, "has invalid value: %s",
 			  value_cstr(e->arena, type));
 	for (size_t i = 0; i < ARRAY_SIZE(unset); i++) {
-		if (!value_empty(value_get(object, unset[i].name)))
+		if (!is_unset(value_get(object, unset[i].name)))
 			bad_value(e, ROOT(unset[i].path), &empty, "needs to be unset");
 	}
 }

@@ -5,6 +5,7 @@
  * changed through the subresource finalize.
  */
 #include "api/machinery/metadata.h"
+#include "api/server/strategy/object_meta.h"
 #include "api/server/strategy/strategies.h"
 
 static void prepare_namespace_create(struct api_request *r)
@@ -20,8 +21,12 @@ static void prepare_namespace_create(struct api_request *r)
 
 static void prepare_namespace_update(struct api_request *r)
 {
-	value_take(r->a, value_need_object(r->a, &r->object, "spec"), value_get(&r->old, "spec"),
-		   "finalizers");
+	/* Beyond Kubernetes: the right to finalize is none to change labels, such as those of PodSecurity. */
+	if (strcmp(r->at.subresource, "finalize") == 0)
+		restore_meta(r, META_FOR_STATUS);
+	else
+		value_take(r->a, value_need_object(r->a, &r->object, "spec"),
+			   value_get(&r->old, "spec"), "finalizers");
 }
 
 static void validate_namespace(const struct value *object, struct field_errors *e)

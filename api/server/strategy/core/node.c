@@ -128,10 +128,15 @@ static void check_cidrs(struct field_errors *e, const struct value *cidrs)
 
 static void validate_node(const struct value *object, struct field_errors *e)
 {
+	const struct value *swap = value_path(object, "status.nodeInfo.swap.capacity");
+
 	validate_object_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
 			     e);
 	check_taints(e, value_path(object, "spec.taints"));
 	check_status(e, value_get(object, "status"));
+	if (swap != NULL && value_integer(swap) <= 0)
+		bad_value(e, ROOT("metadata.nodeSwapStatus.capacity"), swap,
+			  "must be greater than zero");
 	check_cidrs(e, value_path(object, "spec.podCIDRs"));
 }
 
@@ -203,11 +208,18 @@ static void prepare_node(struct api_request *r)
 		value_remove(status, "config");
 }
 
+static void prepare_node_status(struct api_request *r)
+{
+	if (value_path(&r->object, "status.config") != NULL)
+		value_remove(value_get(&r->object, "status"), "config");
+}
+
 const struct strategy node_strategy = {
 	.group = "",
 	.kind = "Node",
 	.prepare_create = prepare_node,
 	.prepare_update = prepare_node,
+	.prepare_status = prepare_node_status,
 	.validate = validate_node,
 	.validate_update = validate_node_update,
 	.validate_status = validate_node_status,

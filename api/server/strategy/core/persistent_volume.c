@@ -182,7 +182,8 @@ void check_inline_volume(struct field_errors *e, const struct field_path *p,
 	if (!value_empty(policy) && !value_is(policy, "Retain"))
 		bad_forbidden(e, IN(p, "persistentVolumeReclaimPolicy"),
 			      "may only be Retain in the context of inline volumes");
-	check_affinity_of(e, IN(p, "nodeAffinity"), value_get(spec, "nodeAffinity"));
+	check_forbidden(e, p, spec, "nodeAffinity",
+			"may not be specified in the context of inline volumes");
 	check_source(e, p, spec, "");
 	if (!value_empty(value_get(spec, "storageClassName")))
 		bad_forbidden(e, IN(p, "storageClassName"),
@@ -330,6 +331,8 @@ static void prepare_persistent_volume_status(struct api_request *r)
 	if (!value_equal(r->a, value_get(status, "phase"), value_get(old, "phase")) &&
 	    (since == NULL || value_equal(r->a, since, value_get(old, "lastPhaseTransitionTime"))))
 		value_set_str(r->a, status, "lastPhaseTransitionTime", api_now_text(r));
+	else if (since == NULL)
+		value_take(r->a, status, old, "lastPhaseTransitionTime");
 }
 
 const struct strategy persistent_volume_strategy = {

@@ -17,12 +17,15 @@ void check_access_modes(struct field_errors *e, const struct field_path *p,
 {
 	static const char *const known[] = { "ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce",
 					     "ReadWriteOncePod", NULL };
+	bool has_others = false;
 
 	for (EACH(i, modes)) {
 		if (!text_in(value_bytes(value_at(modes, i)), known))
 			bad_unsupported(e, p, value_at(modes, i), known);
+		else if (!value_is(value_at(modes, i), "ReadWriteOncePod"))
+			has_others = true;
 	}
-	if (value_count(modes) > 1 && value_list_has(modes, BYTES_STR("ReadWriteOncePod")))
+	if (has_others && value_list_has(modes, BYTES_STR("ReadWriteOncePod")))
 		bad_forbidden(e, p, "may not use ReadWriteOncePod with other access modes");
 }
 
@@ -152,6 +155,24 @@ static void check_attributes_class(struct field_errors *e, const struct value *o
 
 #define BETA_CLASS "volume.beta.kubernetes.io/storage-class"
 
+/* The class of the annotation can move to the spec, but not change. */
+static void check_beta_class(struct field_errors *e, const struct value *object,
+			     const struct value *old)
+{
+	const struct value *note = metadata_annotation(object, BETA_CLASS),
+			   *old_note = metadata_annotation(old, BETA_CLASS),
+			   *name = value_path(object, "spec.storageClassName");
+	bool moves = old_note != NULL && name != NULL &&
+		     value_path(old, "spec.storageClassName") == NULL;
+
+	if (moves && !bytes_eq(value_bytes(name), value_bytes(old_note)))
+		bad_forbidden(e, ROOT("spec"),
+			      "storageClassName must equal the annotation " BETA_CLASS);
+	if (!moves || note != NULL)
+		check_immutable_text(e, IN(ROOT("metadata.annotations"), BETA_CLASS), note,
+				     old_note);
+}
+
 static void validate_claim_update(const struct value *object, const struct value *old,
 				  struct field_errors *e)
 {
@@ -162,9 +183,7 @@ static void validate_claim_update(const struct value *object, const struct value
 	check_object_meta_update(e, object, old);
 	check_claim(e, object, false);
 	munged = reset_mutable_fields(e->arena, spec, old_spec, bound);
-	check_immutable_text(e, IN(ROOT("metadata.annotations"), BETA_CLASS),
-			     metadata_annotation(object, BETA_CLASS),
-			     metadata_annotation(old, BETA_CLASS));
+	check_beta_class(e, object, old);
 	if (!semantic_equal(type_builtin(K8S_CORE_V1_PERSISTENT_VOLUME_CLAIM_SPEC), &munged,
 			    old_spec))
 		bad_forbidden(e, ROOT("spec"),
@@ -205,7 +224,8 @@ static void check_allocated(struct field_errors *e, const struct value *status)
 		struct bytes key = member_key(value_member_at(amounts, i));
 		const struct value shown = value_text(key);
 
-		if (resource_is_native(key) && !text_in(key, native))
+		if (check_text(e, ROOT("status.allocatedResources"), key, FORMAT_LABEL_KEY) &&
+		    resource_is_native(key) && !text_in(key, native))
 			bad_unsupported(e, ROOT("status.allocatedResources"), &shown, native);
 		if (amount_is_negative(&value_member_at(amounts, i)->value))
 			bad_whole_amount(e, KEY(ROOT("status.allocatedResources"), key),
@@ -235,11 +255,12 @@ static void validate_claim_status(const struct value *object, const struct value
 
 /* dataSource and dataSourceRef have the same content. References to other namespaces need a feature
  * gate that is off. */
-static void mirror_sources(struct arena *a, struct value *spec)
+static void mirror_sources(struct arena *a, struct value *spec, const struct value *old)
 {
 	const struct value *ref = value_get(spec, "dataSourceRef");
 
-	if (!value_empty(value_get(ref, "namespace"))) {
+	if (!value_empty(value_get(ref, "namespace")) &&
+	    value_path(old, "spec.dataSourceRef") == NULL) {
 		value_remove(spec, "dataSourceRef");
 		ref = NULL;
 	}
@@ -254,8 +275,11 @@ static void mirror_sources(struct arena *a, struct value *spec)
 static void drop_unsupported_source(struct value *spec)
 {
 	const struct value *source = value_get(spec, "dataSource"),
-			   *group = value_get(source, "apiGroup");
+			   *group = value_get(source, "apiGroup"),
+			   *ref = value_get(spec, "dataSourceRef");
 
+	if (ref != NULL && value_empty(value_get(ref, "namespace")))
+		return;
 	if ((value_is(value_get(source, "kind"), "PersistentVolumeClaim") && value_empty(group)) ||
 	    (value_is(value_get(source, "kind"), "VolumeSnapshot") &&
 	     value_is(group, "snapshot.storage.k8s.io")))
@@ -268,12 +292,15 @@ static void prepare_claim_create(struct api_request *r)
 	drop_unsupported_source(value_need_object(r->a, &r->object, "spec"));
 	value_set(r->a, value_need_object(r->a, &r->object, "status"), "phase",
 		  value_str("Pending"));
-	mirror_sources(r->a, value_need_object(r->a, &r->object, "spec"));
+	mirror_sources(r->a, value_need_object(r->a, &r->object, "spec"), &r->old);
 }
 
 static void prepare_claim_update(struct api_request *r)
 {
-	mirror_sources(r->a, value_need_object(r->a, &r->object, "spec"));
+	if (value_path(&r->old, "spec.dataSource") == NULL &&
+	    value_path(&r->old, "spec.dataSourceRef") == NULL)
+		drop_unsupported_source(value_need_object(r->a, &r->object, "spec"));
+	mirror_sources(r->a, value_need_object(r->a, &r->object, "spec"), &r->old);
 }
 
 const struct strategy persistent_volume_claim_strategy = {

@@ -72,7 +72,9 @@ static bool is_other_changed(const struct value *mine, const struct value *old)
 
 static bool is_other_resource_changed(const struct value *mine, const struct value *old)
 {
-	return is_other_changed(value_get(mine, "requests"), value_get(old, "requests")) ||
+	return !semantic_list_equal(type_builtin(K8S_CORE_V1_RESOURCE_CLAIM),
+				    value_get(mine, "claims"), value_get(old, "claims")) ||
+	       is_other_changed(value_get(mine, "requests"), value_get(old, "requests")) ||
 	       is_other_changed(value_get(mine, "limits"), value_get(old, "limits"));
 }
 

@@ -145,6 +145,39 @@ static void check_claim_statuses(struct field_errors *e, const struct value *pod
 	}
 }
 
+static void check_mapping(struct field_errors *e, const struct field_path *p,
+			  const struct value *mapping, const struct value *spec)
+{
+	struct bytes name = value_get_bytes(mapping, "containerName"),
+		     resource = value_get_bytes(mapping, "resourceName");
+	const struct value *container = list_seek(e, value_get(spec, "containers"), "name", name);
+
+	if (container == NULL)
+		container = list_seek(e, value_get(spec, "initContainers"), "name", name);
+	if (container == NULL)
+		bad_text(e, IN(p, "containerName"), name, "must name a container of the pod");
+	else if (value_get_key(value_path(container, "resources.requests"), resource) == NULL)
+		bad_text(e, IN(p, "resourceName"), resource,
+			 "must name a resource that the container requests");
+	check_text(e, IN(p, "requestName"), value_get_bytes(mapping, "requestName"),
+		   FORMAT_DNS1123_LABEL);
+}
+
+static void check_extended_claim(struct field_errors *e, const struct value *pod)
+{
+	const struct value *claim = value_path(pod, "status.extendedResourceClaimStatus"),
+			   *mappings = value_get(claim, "requestMappings");
+	const struct field_path *p = ROOT("status.extendedResourceClaimStatus");
+
+	if (claim == NULL)
+		return;
+	check_required(e, p, claim, "requestMappings");
+	for (EACH(i, mappings))
+		check_mapping(e, AT(IN(p, "requestMappings"), i), value_at(mappings, i),
+			      value_get(pod, "spec"));
+	check_required_format(e, p, claim, "resourceClaimName", FORMAT_DNS1123_SUBDOMAIN);
+}
+
 static void check_users(struct field_errors *e, const struct value *pod)
 {
 	static const char *const lists[] = { "containerStatuses", "initContainerStatuses",
@@ -218,6 +251,7 @@ void validate_pod_status(const struct value *object, const struct value *old,
 	check_transitions(e, object, old, "initContainerStatuses", "initContainers");
 	check_transitions(e, object, old, "ephemeralContainerStatuses", NULL);
 	check_claim_statuses(e, object);
+	check_extended_claim(e, object);
 	check_ips(e, ROOT("status.podIPs"), value_get(status, "podIPs"));
 	if (value_count(hosts) > 0 &&
 	    !bytes_eq(value_bytes(host), value_get_bytes(status, "hostIP")))

@@ -57,7 +57,7 @@ static void keep_node_ports(struct arena *a, struct value *spec, const struct va
 		int64_t number = value_integer(value_get(known, "nodePort"));
 
 		if (value_integer(value_get(port, "nodePort")) == 0 && number != 0 &&
-		    text_once(a, &taken, port_text(a, number)))
+		    value_get_key(&taken, port_text(a, number)) == NULL)
 			value_set(a, port, "nodePort", value_int(number));
 	}
 }
@@ -67,8 +67,7 @@ static void keep_allocated(struct arena *a, struct value *spec, const struct val
 	if (service_needs_cluster_ip(spec) && service_needs_cluster_ip(old)) {
 		if (value_empty(value_get(spec, "clusterIP")))
 			copy_field(a, spec, old, "clusterIP");
-		if (value_count(value_get(spec, "clusterIPs")) == 0 &&
-		    same_field(a, spec, old, "clusterIP"))
+		if (value_count(value_get(spec, "clusterIPs")) == 0)
 			copy_field(a, spec, old, "clusterIPs");
 	}
 	if (service_needs_node_ports(spec) && service_needs_node_ports(old))
@@ -109,16 +108,25 @@ static void sync_cluster_ips(struct arena *a, struct value *spec, const struct v
 
 /* ---- fields that do not apply to the type ---- */
 
-static bool same_node_ports(struct arena *a, const struct value *spec, const struct value *old)
+static bool has_only_old_node_ports(struct arena *a, const struct value *spec,
+				    const struct value *old)
 {
 	const struct value ports = node_ports_of(a, value_get(spec, "ports")),
 			   before = node_ports_of(a, value_get(old, "ports"));
 
 	for (EACH(i, &ports)) {
-		if (value_get_key(&before, member_key(value_member_at(&ports, i))) == NULL)
+		struct bytes port = member_key(value_member_at(&ports, i));
+
+		if (!bytes_eq_str(port, "0") && value_get_key(&before, port) == NULL)
 			return false;
 	}
-	return ports.len == before.len;
+	return true;
+}
+
+/* A load balancer that allocates none keeps those that it has. */
+static bool may_have_node_ports(const struct value *spec)
+{
+	return service_is(spec, "NodePort") || service_is(spec, "LoadBalancer");
 }
 
 static void drop_unchanged(struct arena *a, struct value *spec, const struct value *old,
@@ -130,8 +138,7 @@ static void drop_unchanged(struct arena *a, struct value *spec, const struct val
 
 static void drop_by_type(struct arena *a, struct value *spec, const struct value *old)
 {
-	static const char *const of_cluster_ip[] = { "ipFamilies", "ipFamilyPolicy",
-						     "internalTrafficPolicy" };
+	static const char *const of_cluster_ip[] = { "ipFamilies", "ipFamilyPolicy" };
 	static const char *const of_balancer[] = { "allocateLoadBalancerNodePorts",
 						   "loadBalancerClass" };
 	const struct value *ports = value_get(spec, "ports");
@@ -145,8 +152,8 @@ static void drop_by_type(struct arena *a, struct value *spec, const struct value
 		for (size_t i = 0; i < ARRAY_SIZE(of_cluster_ip); i++)
 			drop_unchanged(a, spec, old, of_cluster_ip[i]);
 	}
-	if (service_needs_node_ports(old) && !service_needs_node_ports(spec) &&
-	    same_node_ports(a, spec, old)) {
+	if (may_have_node_ports(old) && !may_have_node_ports(spec) &&
+	    has_only_old_node_ports(a, spec, old)) {
 		for (EACH(i, ports))
 			value_remove(value_at(ports, i), "nodePort");
 	}
@@ -170,5 +177,9 @@ void service_prepare(struct arena *a, struct value *spec, const struct value *ol
 	sync_cluster_ips(a, spec, old);
 	if (old != NULL)
 		drop_by_type(a, spec, old);
+	if (service_is(spec, "ExternalName") &&
+	    (value_is(value_get(spec, "internalTrafficPolicy"), "Cluster") ||
+	     value_is(value_get(spec, "internalTrafficPolicy"), "Local")))
+		value_remove(spec, "internalTrafficPolicy");
 	service_complete_families(&ignored, spec, old);
 }

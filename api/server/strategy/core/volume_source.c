@@ -165,6 +165,8 @@ void check_iscsi(struct volume_source_check *c, const struct field_path *p,
 	     value_true(value_get(source, "chapAuthSession"))) &&
 	    value_get(source, "secretRef") == NULL)
 		bad_required(c->e, IN(p, "secretRef"), "");
+	if (c->pod == NULL && value_get(source, "secretRef") != NULL)
+		check_required(c->e, IN(p, "secretRef"), value_get(source, "secretRef"), "name");
 	if (initiator != NULL)
 		check_iscsi_name(c, IN(p, "initiatorname"), initiator);
 	if (initiator != NULL && c->pod != NULL)
@@ -360,8 +362,8 @@ void check_azure_disk(struct volume_source_check *c, const struct field_path *p,
 	const struct value *uri = value_get(source, "diskURI"), *kind = value_get(source, "kind");
 
 	require_all(c, p, source, names);
-	check_enum(c->e, p, source, "cachingMode", modes);
-	check_enum(c->e, p, source, "kind", kinds);
+	check_given_enum(c->e, p, source, "cachingMode", modes);
+	check_given_enum(c->e, p, source, "kind", kinds);
 	if (value_is(kind, "Managed")) {
 		if (!bytes_has_prefix(value_bytes(uri), BYTES_STR("/subscriptions/")))
 			bad_unsupported(c->e, IN(p, "diskURI"), uri, managed);

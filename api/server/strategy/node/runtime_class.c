@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: RuntimeClass. The node's configuration defines its handler. */
 #include "api/server/strategy/core/pod_rules.h"
+#include "api/server/strategy/object_meta.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/warnings.h"
@@ -30,8 +31,8 @@ static void validate_runtime_class(const struct value *object, struct field_erro
 	const struct field_path *p = ROOT("scheduling");
 	struct value as_limits = value_object();
 
-	validate_object_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
-			     e);
+	validate_generic_meta(value_get(object, "metadata"), false, name_dns_subdomain, "metadata",
+			      e);
 	check_text(e, ROOT("handler"), value_get_bytes(object, "handler"), FORMAT_DNS1123_LABEL);
 	if (value_count(overhead) > 0) {
 		value_set(e->arena, &as_limits, "limits", *overhead);
@@ -48,7 +49,6 @@ static void validate_runtime_class_update(const struct value *object, const stru
 					  struct field_errors *e)
 {
 	validate_runtime_class(object, e);
-	check_object_meta_update(e, object, old);
 	check_immutable_text(e, ROOT("handler"), text_or_empty(value_get(object, "handler")),
 			     value_get(old, "handler"));
 }

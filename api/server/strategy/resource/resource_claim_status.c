@@ -7,6 +7,7 @@
 #include "api/machinery/device_claims.h"
 #include "api/server/strategy/resource/device_rules.h"
 #include "api/server/strategy/core/pod_rules.h"
+#include "base/ip.h"
 
 #define RESERVED_MAX         256
 #define RESULTS_MAX          32
@@ -101,6 +102,16 @@ static void check_new_consumers(struct field_errors *e, const struct field_path 
 
 /* ---- device status ---- */
 
+static void check_interface_address(struct field_errors *e, const struct field_path *p,
+				    struct bytes text)
+{
+	struct cidr parsed;
+
+	if (!cidr_parse_sloppy(text, &parsed))
+		bad_text(e, p, text,
+			 "must be an address with the length of its prefix, such as 192.0.2.1/24");
+}
+
 static void check_network(struct field_errors *e, const struct field_path *p, const struct value *v)
 {
 	const struct value *ips = value_get(v, "ips");
@@ -111,6 +122,7 @@ static void check_network(struct field_errors *e, const struct field_path *p, co
 	if (!check_count(e, IN(p, "ips"), ips, ADDRESSES_MAX))
 		return;
 	for (EACH(i, ips)) {
+		check_interface_address(e, AT(IN(p, "ips"), i), value_bytes(value_at(ips, i)));
 		if (!text_once(e->arena, &seen, value_bytes(value_at(ips, i))))
 			bad_duplicate(e, AT(IN(p, "ips"), i), value_at(ips, i));
 	}
@@ -121,7 +133,7 @@ static void check_data(struct field_errors *e, const struct field_path *p, const
 	struct value parsed;
 	struct err *bad;
 
-	if (data == NULL || value_bytes(data).len == 0)
+	if (data == NULL || (data->type == VALUE_RAW && data->len == 0))
 		return;
 	if (value_bytes(data).len > DATA_MAX) {
 		bad_too_long(e, p, DATA_MAX);
@@ -168,17 +180,13 @@ static void check_devices(struct field_errors *e, const struct field_path *p,
 static void check_result(struct field_errors *e, const struct field_path *p, const struct value *v,
 			 const struct value *requests)
 {
-	const struct value *tolerations = value_get(v, "tolerations"),
-			   *consumed = value_get(v, "consumedCapacity");
+	const struct value *tolerations = value_get(v, "tolerations");
 
 	check_request_name(e, IN(p, "request"), value_get_bytes(v, "request"), requests);
 	check_device_id(e, p, v);
 	check_binding_conditions(e, p, v);
 	for (EACH(i, tolerations))
 		check_device_toleration(e, AT(IN(p, "tolerations"), i), value_at(tolerations, i));
-	for (EACH(i, consumed))
-		check_qualified_name(e, IN(p, "consumedCapacity"),
-				     member_key(value_member_at(consumed, i)));
 }
 
 static void check_allocation(struct field_errors *e, const struct field_path *p,

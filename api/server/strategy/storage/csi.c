@@ -264,9 +264,19 @@ static void validate_attachment_update(const struct value *object, const struct 
 			       value_get(object, "spec"), value_get(old, "spec"));
 }
 
+static void validate_attachment_status(const struct value *object, const struct value *old,
+				       struct field_errors *e)
+{
+	static const char *const errors[] = { "status.attachError", "status.detachError" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
+		check_not_negative(e, ROOT(errors[i]), value_path(object, errors[i]), "errorCode");
+}
+
 const struct strategy volume_attachment_strategy = {
 	.group = GROUP,
 	.kind = "VolumeAttachment",
 	.validate = validate_attachment,
 	.validate_update = validate_attachment_update,
+	.validate_status = validate_attachment_status,
 };

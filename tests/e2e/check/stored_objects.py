@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+# What writes accept and store, in cases where e2e/long/originals/api has kube-apiserver as the judge.
+import itertools
+import json
+import sys
+
+from script import Api, checker, exit_status, must, until_ok
+
+api = Api(sys.argv[1])
+check = checker("stored")
+numbers = itertools.count()
+CONTAINER = {"name": "c", "image": "a"}
+POD = {"schedulerName": "nobody", "containers": [CONTAINER]}
+WORKLOAD = {"selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}}, "spec": POD}}
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1"}}}
+FREE = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+
+
+class Object:
+    def __init__(self, version, kind, namespaced=True, name=None):
+        self.version, self.kind, self.name = version, kind, name or f"stored-{next(numbers)}"
+        self.collection = "namespaces/default/" * namespaced + kind.lower() + ("es" if kind.endswith("s") else "s")
+
+    @property
+    def path(self):
+        return f"/{'apis' if '/' in self.version else 'api'}/{self.version}/{self.collection}/{self.name}"
+
+    def apply(self, metadata=None, **content):
+        body = {"apiVersion": self.version, "kind": self.kind, "metadata": {"name": self.name, **(metadata or {})}, **content}
+        return api.request("PATCH", f"{self.path}?fieldManager=user&force=true", body, Content_Type="application/apply-patch+yaml")
+
+    def patch(self, below="", **content):
+        return api.request("PATCH", self.path + below, content, Content_Type="application/merge-patch+json")
+
+    def get(self):
+        return api.get(self.path)
+
+    def delete(self, **options):
+        return api.request("DELETE", self.path, options)
+
+
+def create(version, kind, namespaced=True, name=None, **content):
+    made = Object(version, kind, namespaced, name)
+    until_ok(10, lambda: made.apply(**content).status < 300)  # Its kind or its service account may be new.
+    must(made.get())
+    return made
+
+
+def stores(name, answer, path, want):
+    value = answer.json()
+    for step in path.split("."):
+        value = value[int(step)] if isinstance(value, list) else (value or {}).get(step)
+    check(name, answer.status < 300 and value == want, f"{value!r} in {answer.body}")
+
+
+def refuses(name, answer, field):
+    fields = [cause["field"] for cause in answer.json().get("details", {}).get("causes", ())]
+    check(name, answer.status == 422 and field in fields, answer.body)
+
+
+def check_custom_objects():
+    fields = {"map": {"type": "object", "additionalProperties": {"type": "string"}}, "free": FREE, "size": {"type": "integer"}, "port": {"x-kubernetes-int-or-string": True},
+              "inner": {**FREE, "x-kubernetes-embedded-resource": True}}
+    spec = {"type": "object", "properties": fields, "x-kubernetes-validations": [{"rule": "true"}]}
+    version = {"served": True, "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec, "status": FREE}}},
+               "subresources": {"status": {}, "scale": {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}}}
+    versions = [{**version, "name": "v1", "storage": True}, {**version, "name": "v2", "storage": False}]
+    definition = create("apiextensions.k8s.io/v1", "CustomResourceDefinition", False, "things.stored.test", spec={
+        "group": "stored.test", "scope": "Namespaced", "names": {"kind": "Thing", "plural": "things"}, "versions": versions})
+    refuses("empty_category", definition.patch(spec={"names": {"categories": [""]}}), "spec.names.categories[0]")
+
+    thing = create("stored.test/v1", "Thing", spec={"map": {"a": "b"}})
+    stores("apply_keeps_a_map_that_it_empties", thing.apply(spec={"map": {}}), "spec", {"map": {}})
+    refuses("applied_list_for_a_port", thing.apply(spec={"port": [1]}), "spec.port")
+    stores("status_keeps_all_metadata", thing.patch("/status", metadata={"generateName": "a"}), "metadata.generateName", None)
+    refuses("applied_null_skips_rules", thing.apply(spec={"size": None}), "<nil>")
+    stores("applied_null_status_is_ignored", thing.apply(spec={"size": 1, "map": {"a": "b"}}, status=None), "spec.size", 1)
+    stores("merge_patch_drops_nulls_in_lists", thing.patch(spec={"free": {"a": [{"b": None}, None]}}), "spec.free.a", [{}, None])
+    inner = {"apiVersion": "v1", "kind": "A", "metadata": {"name": "", "labels": {}}}
+    stores("empty_metadata_is_dropped", thing.patch(spec={"inner": inner}), "spec.inner.metadata", {})
+    thing.version = "stored.test/v2"
+    must(thing.patch("/scale", spec={"replicas": 2}))
+    stores("scale_keeps_owners_of_other_versions", thing.get(), "metadata.managedFields.0.manager", "user")
+
+
+def check_metadata():
+    config = create("v1", "ConfigMap", metadata={"generateName": "a", "finalizers": ["orphan", "a.test/b"]})
+    stores("generate_name_can_be_removed", config.patch(metadata={"generateName": None}), "metadata.generateName", None)
+    refuses("grace_period_of_zero", config.patch(metadata={"deletionGracePeriodSeconds": 0}), "metadata.deletionGracePeriodSeconds")
+    stores("delete_keeps_the_order_of_finalizers", config.delete(), "metadata.finalizers", ["orphan", "a.test/b"])
+    runtime = create("node.k8s.io/v1", "RuntimeClass", False, handler="a")
+    stores("finalizer_without_a_domain", runtime.patch(metadata={"finalizers": ["a"]}), "metadata.finalizers", ["a"])
+    stores("deleted_class_is_returned", create("storage.k8s.io/v1", "StorageClass", False, provisioner="a").delete(), "kind", "StorageClass")
+    node = create("v1", "Node", False)
+    stores("node_has_no_dynamic_configuration", node.patch("/status", status={"config": {"error": "a"}}), "status.config", None)
+    stores("deleted_node_is_not_returned", node.delete(), "kind", "Status")
+    refuses("negative_swap", node.apply(status={"nodeInfo": {"swap": {"capacity": -1}}}), "metadata.nodeSwapStatus.capacity")
+
+    role = api.request("POST", "/apis/rbac.authorization.k8s.io/v1/clusterroles", {"metadata": {"name": "stored"}, "rules": []})
+    stores("empty_required_list_is_owned", role, "metadata.managedFields.0.fieldsV1", {"f:rules": {}})
+    account = create("v1", "ServiceAccount", metadata={"finalizers": ["orphan"]})
+    stores("deleted_object_is_shown_as_stored", account.delete(propagationPolicy="Background"), "metadata.finalizers", ["orphan"])
+
+    space = create("v1", "Namespace", False)
+    body = {"metadata": {"name": space.name, "labels": {"a": "b"}}, "spec": {"finalizers": ["a.test/b"]}}
+    stores("finalize_keeps_labels", api.request("PUT", f"{space.path}/finalize", body), "metadata.labels.a", None)
+    refuses("finalize_checks_names", api.request("PUT", f"{space.path}/finalize", {**body, "spec": {"finalizers": ["a"]}}), "spec.finalizers")
+    must(space.delete())
+    stores("second_delete_of_a_namespace", space.delete(propagationPolicy="Foreground"), "metadata.finalizers", None)
+
+
+def check_pods():
+    template = Object("v1", "PodTemplate")
+    policies = {"a.test:5000/b__c--d": "Always", "Host/a:latest": "Always", "${IMAGE}": "IfNotPresent", "A:latest": "IfNotPresent",
+                "a..b": "IfNotPresent", "a/": "IfNotPresent"}
+    containers = [{"name": f"c{number}", "image": image} for number, image in enumerate(policies)]
+    stored = must(template.apply(template={"spec": {"containers": containers}}))["template"]["spec"]["containers"]
+    check("pull_policy_needs_a_valid_name", {item["image"]: item["imagePullPolicy"] for item in stored} == policies, stored)
+
+    pod = create("v1", "Pod", metadata={"finalizers": ["a.test/b"]}, spec={**POD, "resourceClaims": [{"name": "a", "resourceClaimName": "a"}]})
+    container = must(pod.get())["spec"]["containers"][0]
+    refuses("resize_adds_no_claim", pod.patch("/resize", spec={"containers": [{**container, "resources": {"claims": [{"name": "a"}]}}]}), "spec")
+    extended = {"resourceClaimName": "a", "requestMappings": [{"containerName": "c", "resourceName": "a.test/b", "requestName": "a"}]}
+    refuses("claim_for_an_unrequested_resource", pod.patch("/status", status={"extendedResourceClaimStatus": extended}),
+            "status.extendedResourceClaimStatus.requestMappings[0].resourceName")
+    must(pod.patch("/status", status={"conditions": [{"type": "DisruptionTarget", "status": "False"}]}))
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
+    refuses("eviction_reads_its_options", api.request("POST", f"{pod.path}/eviction", {**eviction, "deleteOptions": {"propagationPolicy": "a"}}),
+            "propagationPolicy")
+    must(api.request("POST", f"{pod.path}/eviction", eviction))
+    stores("eviction_replaces_a_false_condition", pod.get(), "status.conditions.0.status", "True")
+
+
+def check_workloads():
+    daemons = create("apps/v1", "DaemonSet", spec={**WORKLOAD, "updateStrategy": {"type": "OnDelete", "rollingUpdate": {}}})
+    stores("on_delete_has_zeros", daemons.get(), "spec.updateStrategy.rollingUpdate", {"maxSurge": 0, "maxUnavailable": 0})
+    disabled = {"template": {"spec": {"containers": [{**CONTAINER, "lifecycle": {"stopSignal": "SIGINT"}}]}}}
+    stores("dropped_field_is_no_new_template", daemons.patch(spec=disabled), "metadata.annotations", {"deprecated.daemonset.template.generation": "1"})
+    replicas = create("apps/v1", "ReplicaSet", spec={**WORKLOAD, "replicas": 0})
+    refuses("metadata_of_a_scale", replicas.patch("/scale", metadata={"labels": {"-": "a"}}), "metadata.labels")
+
+    spec = {"managedBy": "a.test/b", "completionMode": "Indexed", "completions": 2, "parallelism": 2,
+            "template": {"spec": {**POD, "restartPolicy": "Never"}}}
+    job = create("batch/v1", "Job", spec=spec)
+    refuses("limit_of_zero_is_a_change", job.patch(spec={"backoffLimitPerIndex": 0}), "spec.backoffLimitPerIndex")
+    must(job.patch("/status", status={"succeeded": 2, "startTime": "2020-01-01T00:00:00Z", "conditions": [{"type": "Suspended", "status": "True"}]}))
+    stores("elastic_job_counts_down", job.patch("/status", status={"succeeded": 1}), "status.succeeded", 1)
+    resumed = {"startTime": "2021-01-01T00:00:00Z", "conditions": [{"type": "Suspended", "status": "False"}]}
+    stores("resumed_job_starts_anew", job.patch("/status", status=resumed), "status.startTime", resumed["startTime"])
+    cron = create("batch/v1", "CronJob", spec={"schedule": "@daily", "suspend": True, "jobTemplate": {"spec": spec}})
+    refuses("empty_time_zone", cron.patch(spec={"timeZone": ""}), "spec.timeZone")
+
+
+def check_autoscalers():
+    behavior = "autoscaling.alpha.kubernetes.io/behavior"
+    target = {"apiVersion": "v1", "kind": "ReplicationController", "name": "absent"}
+    scaler = Object("autoscaling/v2", "HorizontalPodAutoscaler")
+    stores("autoscaler_of_a_replication_controller", scaler.apply(spec={"maxReplicas": 2, "scaleTargetRef": target, "behavior": {}}),
+           "spec.scaleTargetRef", target)
+    scaler.version = "autoscaling/v1"
+    refuses("update_in_v1_is_checked", scaler.patch(spec={"targetCPUUtilizationPercentage": -1}), "spec.metrics[0].resource.target.averageUtilization")
+    stores("utilization_in_v1", scaler.patch("/status", status={"currentCPUUtilizationPercentage": 7}), "status.currentCPUUtilizationPercentage", 7)
+    rules = json.loads(must(scaler.get())["metadata"]["annotations"][behavior])
+    rules["ScaleDown"]["SelectPolicy"] = "Min"
+    must(scaler.patch(metadata={"annotations": {behavior: json.dumps(rules)}}))
+    must(scaler.patch("/status", metadata={"annotations": {behavior: None}}))
+    scaler.version = "autoscaling/v2"
+    stores("behavior_in_v1", scaler.get(), "spec.behavior.scaleDown.selectPolicy", "Min")
+
+
+def check_services():
+    ports = [{"name": "a", "port": 1}, {"name": "b", "port": 2}]
+    service = create("v1", "Service", spec={"type": "LoadBalancer", "loadBalancerClass": "a.test/b", "ports": ports})
+    refuses("invalid_new_address", service.patch(spec={"clusterIP": "a", "clusterIPs": None}), "spec.clusterIPs[0]")
+    allocated = must(service.patch(spec={"allocateLoadBalancerNodePorts": False}))["spec"]["ports"]
+    check("node_ports_outlast_their_allocation", all("nodePort" in port for port in allocated), allocated)
+    stores("new_type_with_fewer_ports", service.patch(spec={"type": "ClusterIP", "ports": allocated[:1]}), "spec.ports.0.nodePort", None)
+    external = {"type": "ExternalName", "externalName": "a.test", "internalTrafficPolicy": "Local"}
+    stores("external_name_has_no_policy", service.patch(spec=external), "spec.internalTrafficPolicy", None)
+
+
+def check_storage():
+    beta = "volume.beta.kubernetes.io/storage-class"
+    content = {"metadata": {"annotations": {beta: "a"}}, "spec": {**CLAIM, "dataSource": {"kind": "VolumeSnapshot", "name": "a"}}}
+    claim = create("v1", "PersistentVolumeClaim", **content)
+    stores("unsupported_source_is_dropped_again", claim.apply(**content), "spec.dataSource", None)
+    refuses("class_differs_from_its_annotation", claim.patch(spec={"storageClassName": "b"}), "spec")
+    stores("class_moves_to_the_spec", claim.patch(metadata={"annotations": {beta: None}}, spec={"storageClassName": "a"}), "spec.storageClassName", "a")
+
+    spec = {"accessModes": ["ReadWriteOncePod", "ReadWriteOncePod"], "capacity": {"storage": "1"}, "storageClassName": "unused"}
+    iscsi = {"targetPortal": "a.test", "iqn": "iqn.2020-01.test.a:b", "lun": 0}
+    volume = Object("v1", "PersistentVolume", False)
+    refuses("secret_without_a_name", volume.apply(spec={**spec, "iscsi": {**iscsi, "secretRef": {}}}), "spec.iscsi.secretRef.name")
+    refuses("empty_kind_of_disk", volume.apply(spec={**spec, "azureDisk": {"kind": ""}}), "spec.azureDisk.kind")
+    must(volume.apply(spec={**spec, "iscsi": iscsi}))
+    status = must(volume.patch("/status", status={"lastPhaseTransitionTime": None}))["status"]
+    check("phase_keeps_its_time", "lastPhaseTransitionTime" in status, status)
+
+
+for part in check_custom_objects, check_metadata, check_pods, check_workloads, check_autoscalers, check_services, check_storage:
+    part()
+sys.exit(exit_status())
