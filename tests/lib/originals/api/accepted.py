@@ -227,6 +227,28 @@ def second_cpu_target_is_kept(d):
     return only_at(d, r"\.annotations") and all(second in str(ours) and second not in str(theirs) for _, ours, theirs in d.places)
 
 
+@accept
+def order_of_metrics(d):
+    """It has no meaning. A write in autoscaling/v1 puts the CPU last; in Tripod, so does a write of the status."""
+    if d.request.method != "GET" or not only_at(d, r"^\.spec\.metrics\["):
+        return False
+    ours, theirs = (answer.content["spec"]["metrics"] for answer in (d.ours, d.theirs))
+    return all(ours.count(metric) == theirs.count(metric) for metric in ours)
+
+
+@accept
+def dry_delete_answers_like_a_real_one(d):
+    """If it would drop the last finalizer, Kubernetes answers with an empty object."""
+    return (d.request.method == "DELETE" and trees.get(d.request.body, "dryRun") and d.level == "object"
+            and d.theirs.content["kind"] != "Status" and not trees.get(d.theirs.content, "metadata", "name"))
+
+
+@accept
+def external_name_has_no_traffic_policy(d):
+    """Kubernetes stores one, and hides it in all answers but those of the status."""
+    return only_at(d, r"^\.spec\.internalTrafficPolicy$") and d.request.path.endswith("/status") and d.before["spec"]["type"] == "ExternalName"
+
+
 # ---- Kubernetes has changed since 1.34 ----
 
 @accept

@@ -21,7 +21,7 @@ GATES = """ClusterTrustBundle ClusterTrustBundleProjection ContainerRestartRules
     DRADeviceTaints DRAExtendedResource DRAPartitionableDevices DeploymentReplicaSetTerminatingReplicas EnvFiles
     HPAConfigurableTolerance HPAScaleToZero HostnameOverride ImageVolume MaxUnavailableStatefulSet MutableCSINodeAllocatableCount
     PodCertificateRequest RelaxedServiceNameValidation ResourceHealthStatus StrictIPCIDRValidation
-    ClearingNominatedNodeNameAfterBinding""".split()
+    ClearingNominatedNodeNameAfterBinding PodTopologyLabelsAdmission""".split()
 # They take CPU and change no answer.
 COSTLY_GATES = ["DeclarativeValidation", "SizeBasedListCostEstimate"]
 
