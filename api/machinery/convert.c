@@ -231,7 +231,7 @@ static void put_annotation(struct arena *a, struct value *v, const char *name, s
 		value_need_object(a, value_need_object(a, v, "metadata"), "annotations");
 	scoped_buf text = { 0 };
 
-	if (list->type == VALUE_LIST) {
+	if (element != NULL) {
 		buf_add_byte(&text, '[');
 		for (uint32_t i = 0; i < value_item_count(list); i++) {
 			if (i > 0)
