@@ -46,6 +46,8 @@ agent_network_libnetwork_a_SOURCES += \
 	edge/port/target.h \
 	edge/probes/probe_call.c \
 	edge/probes/probe_call.h \
+	edge/probes/probe_headers.c \
+	edge/probes/probe_headers.h \
 	edge/probes/probe_runner.c \
 	edge/probes/probe_runner.h \
 	edge/probes/probe_text.c \

@@ -3,17 +3,20 @@
  * io: the HTTP and gRPC clients of probes and hooks.
  *
  * The response, the end of the connection or the timer determines the result, whichever is first.
- * The call is freed when its connection has ended. For a probe the response's status counts, and
- * redirects to the same host are followed (probe_url.c); for a hook any response is a success. Like
- * kubelet, HTTPS does not verify the server's certificate.
+ * The call is freed when its connection has ended. Redirects to the same host are followed
+ * (probe_url.c), and the start of the body is awaited, since a server may send its header before its
+ * work. For a probe the status counts; for a hook any response is a success. Like kubelet, HTTPS
+ * does not verify the server's certificate.
  */
 #include "edge/probes/probe_call.h"
 
 #include "base/address.h"
 #include "base/cause/cause.h"
+#include "edge/probes/probe_headers.h"
 #include "edge/probes/probe_text.h"
 #include "net/grpc/grpc.h"
 #include "net/http/http_client.h"
+#include "proto/kubernetes_version.h"
 #include "proto/out/grpc/health.pb-c.h"
 
 #define BODY_MAX      10240 /* kubelet's maxRespBodyLength. */
@@ -38,15 +41,16 @@ struct probe_call {
 		HTTP_NONE,
 		HTTP_WAITING,    /* For the header of the response. */
 		HTTP_REDIRECTED, /* `peer` is requested when the present request has ended. */
-		HTTP_READING,    /* The body of a redirect that is not followed. */
+		HTTP_READING,    /* The body. */
 	} http;
+	int status; /* While reading. */
 	struct tls *tls;
 	int redirects;
 	bool fallback; /* The server of an HTTPS hook answered in HTTP. */
 	struct buf body;
 
 	struct grpc_client *grpc;
-	bool grpc_answered;
+	Grpc__Health__V1__HealthCheckResponse__ServingStatus serving;
 };
 
 static void finish_if_idle(struct probe_call *c)
@@ -106,7 +110,6 @@ static void warn_with_body(struct probe_call *c)
 				arena_text(&c->a, buf_bytes(&c->body))));
 }
 
-/* The status alone decides, also if the header behind it is incomplete or malformed. */
 static void judge_status(struct probe_call *c, int status)
 {
 	if (c->fallback)
@@ -118,30 +121,49 @@ static void judge_status(struct probe_call *c, int status)
 				     arena_address(&c->a, c->peer.url.host, c->peer.url.port)));
 	else if (is_hook(c) || (status >= 200 && status < 300))
 		set_result(c, EDGE_SUCCESS, "");
+	else if (status / 100 == 3)
+		warn_with_body(c);
 	else
 		set_failure(c, EDGE_FAILURE, find_status_cause(status),
 			    arena_printf(&c->a, "HTTP probe failed with statuscode: %d", status));
+}
+
+/* A probe without its body changes no state, unless the status shows a failure. */
+static void judge_broken_body(struct probe_call *c, const char *why)
+{
+	if (is_hook(c) || c->status >= 400)
+		judge_status(c, c->status);
+	else
+		set_result(c, EDGE_UNKNOWN, probe_text_cause(&c->a, &c->peer, why));
+}
+
+static const char *find_header(struct arena *a, const struct http_header *headers, size_t n,
+			       const char *name)
+{
+	for (size_t i = 0; i < n; i++)
+		if (bytes_eq_str(headers[i].name, name))
+			return arena_text(a, bytes_trim(headers[i].value, " \t"));
+	return "";
 }
 
 static void on_header(struct http_request *r, int status, const struct http_header *headers,
 		      size_t n)
 {
 	struct probe_call *c = container_of(r, struct probe_call, request);
-	struct bytes location = { 0 };
+	const char *location = find_header(&c->a, headers, n, "location");
+	const char *length = find_header(&c->a, headers, n, "content-length");
 	struct probe_url next;
 
-	if (is_hook(c) || status / 100 != 3) {
-		judge_status(c, status);
+	c->http = HTTP_READING;
+	c->status = status;
+	if (!probe_url_is_redirect(status) ||
+	    !probe_url_follow(&c->a, &c->peer.url, BYTES_STR(location), &next) ||
+	    strcmp(next.host, c->peer.url.host) != 0) {
+		/* kubelet does not begin to read such a body. */
+		if (is_hook(c) && strtoull(length, NULL, 10) > BODY_MAX)
+			judge_status(c, status);
 		return;
 	}
-	while (n-- > 0)
-		if (bytes_eq_str(headers[n].name, "location"))
-			location = bytes_trim(headers[n].value, " \t");
-	c->http = HTTP_READING;
-	if (!probe_url_is_redirect(status) ||
-	    !probe_url_follow(&c->a, &c->peer.url, location, &next) ||
-	    strcmp(next.host, c->peer.url.host) != 0)
-		return;
 	c->http = HTTP_REDIRECTED;
 	c->peer.url = next;
 	http_request_cancel(r);
@@ -158,7 +180,7 @@ static void on_body(struct http_request *r, struct bytes part)
 
 	buf_add(&c->body, part.data, min(part.len, BODY_MAX - c->body.len));
 	if (c->body.len == BODY_MAX)
-		warn_with_body(c);
+		judge_status(c, c->status);
 }
 
 static void on_response_end(struct http_request *r, const struct err *e)
@@ -169,11 +191,13 @@ static void on_response_end(struct http_request *r, const struct err *e)
 	if (c->peer.url.tls && is_hook(c) && !r->opened && e != NULL && e->code == ERR_PROTOCOL) {
 		c->fallback = true;
 		c->peer.url.tls = false;
-	} else if (c->http == HTTP_READING ||
-		   (c->http == HTTP_WAITING && !is_hook(c) && r->status / 100 == 3 && e != NULL &&
-		    e->code == ERR_PROTOCOL)) {
-		warn_with_body(c); /* Go accepts headers that llhttp refuses. */
-	} else if (c->http == HTTP_WAITING && (r->status >= 200 || r->status == 101)) {
+	} else if (c->http == HTTP_READING && e != NULL) {
+		judge_broken_body(c, e->message);
+	} else if (c->http == HTTP_READING) {
+		judge_status(c, c->status);
+	} else if (c->http == HTTP_WAITING && (r->status >= 200 || r->status == 101) && e != NULL &&
+		   e->code == ERR_PROTOCOL) {
+		/* Go accepts headers that llhttp refuses. */
 		judge_status(c, r->status);
 	} else if (c->http == HTTP_WAITING) {
 		set_failure(c, r->opened || c->redirects > 0 ? EDGE_FAILURE : EDGE_UNREACHED,
@@ -186,40 +210,6 @@ static void on_response_end(struct http_request *r, const struct err *e)
 	if (failure != NULL)
 		set_result(c, EDGE_UNKNOWN, failure->message);
 	finish_if_idle(c);
-}
-
-/* The pod's headers replace the defaults, and an empty value removes a default. */
-static void set_headers(struct probe_call *c, struct http_request *r)
-{
-	const char *defaults[][2] = { { "User-Agent", c->probe->user_agent },
-				      { "Accept", "*/*" },
-				      { "Connection", "close" } };
-	struct http_header *list =
-		arena_alloc(&c->a, (c->probe->header_count + ARRAY_SIZE(defaults)) * sizeof(*list));
-
-	for (size_t i = 0; i < c->probe->header_count; i++) {
-		const char *name = c->probe->headers[i].name;
-		struct bytes value = c->probe->headers[i].value;
-		/* A header must not break out of its line, and credentials need TLS. */
-		bool sent = http_name_is_clean(BYTES_STR(name)) && http_value_is_clean(value) &&
-			    !(c->fallback && strcasecmp(name, "Authorization") == 0);
-
-		for (size_t k = 0; k < ARRAY_SIZE(defaults); k++) {
-			if (strcasecmp(name, defaults[k][0]) == 0) {
-				defaults[k][1] = NULL;
-				sent = sent && value.len > 0;
-			}
-		}
-		if (strcasecmp(name, "Host") != 0 && sent)
-			list[r->header_count++] = (struct http_header){ BYTES_STR(name), value };
-		else if (sent && http_target_is_clean(value))
-			r->host = arena_text(&c->a, value);
-	}
-	for (size_t k = 0; k < ARRAY_SIZE(defaults); k++)
-		if (defaults[k][1] != NULL)
-			list[r->header_count++] = (struct http_header){ BYTES_STR(defaults[k][0]),
-									BYTES_STR(defaults[k][1]) };
-	r->headers = list;
 }
 
 /* A redirect can change only the port, so the address that the agent has looked up remains valid. */
@@ -235,6 +225,7 @@ static struct err *start_http(struct probe_call *c)
 {
 	static const struct http_request_ops ops = { on_header, on_body, on_response_end };
 	const struct probe_url *url = &c->peer.url;
+	const struct probe_headers headers = probe_headers_make(&c->a, c->probe, url, c->fallback);
 	scoped_buf path = { 0 };
 
 	if (url->tls && c->tls == NULL)
@@ -242,7 +233,9 @@ static struct err *start_http(struct probe_call *c)
 	probe_url_escape_path(BYTES_STR(url->path), &path);
 	c->request = (struct http_request){
 		.tls = url->tls ? c->tls : NULL,
-		.host = arena_address(&c->a, url->host, url->port),
+		.host = headers.host,
+		.headers = headers.list,
+		.header_count = headers.count,
 		.method = "GET",
 		.path = arena_text(&c->a, buf_bytes(&path)),
 		.connect_timeout_ms = is_hook(c) ? CONNECT_MS : c->probe->timeout_ms,
@@ -251,7 +244,6 @@ static struct err *start_http(struct probe_call *c)
 	};
 	c->peer.address = replace_port(&c->a, c->probe->address, url->port);
 	TRY(address_parse(c->peer.address, &c->request.to));
-	set_headers(c, &c->request);
 	TRY(http_request_start(c->loop, &c->request));
 	c->http = HTTP_WAITING;
 	return NULL;
@@ -262,16 +254,21 @@ static struct err *start_http(struct probe_call *c)
 static void on_grpc_message(struct grpc_client_call *call, struct bytes packed)
 {
 	struct probe_call *c = grpc_client_call_data(call);
+	Grpc__Health__V1__HealthCheckResponse *response =
+		grpc__health__v1__health_check_response__unpack(NULL, packed.len, packed.data);
 
-	/* HealthCheckResponse { ServingStatus status = 1; }, SERVING = 1. */
-	c->grpc_answered = packed.len == 2 && packed.data[0] == 0x08 && packed.data[1] == 1;
+	if (response == NULL)
+		return;
+	c->serving = response->status;
+	grpc__health__v1__health_check_response__free_unpacked(response, NULL);
 }
 
 static void on_grpc_done(struct grpc_client_call *call, int status, const struct err *e)
 {
 	struct probe_call *c = grpc_client_call_data(call);
 
-	if (status == 0 && c->grpc_answered)
+	if (status == 0 &&
+	    c->serving == GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING)
 		set_result(c, EDGE_SUCCESS, "");
 	else if (status == 0)
 		set_result(c, EDGE_FAILURE, "service unhealthy (responded with \"NOT_SERVING\")");
@@ -298,6 +295,8 @@ static const struct grpc_client_call_ops grpc_ops = {
 static struct err *start_grpc(struct probe_call *c)
 {
 	struct grpc_client_config config = { .connect_timeout_ms = c->probe->timeout_ms,
+					     .metadata_name = "user-agent",
+					     .metadata_value = "kube-probe/" KUBERNETES_RELEASE,
 					     .on_down = on_grpc_down,
 					     .data = c };
 	Grpc__Health__V1__HealthCheckRequest request = GRPC__HEALTH__V1__HEALTH_CHECK_REQUEST__INIT;
@@ -320,9 +319,7 @@ static void on_timer(struct loop_timer *timer)
 	struct probe_call *c = container_of(timer, struct probe_call, timer);
 
 	if (c->http == HTTP_READING)
-		warn_with_body(c);
-	else if (c->http == HTTP_WAITING && c->request.status >= 200)
-		judge_status(c, c->request.status);
+		judge_broken_body(c, "timeout while reading the body");
 	else
 		set_failure(c, EDGE_FAILURE, CAUSE(ProbeTimedOut),
 			    probe_text_timeout(&c->a, &c->peer));
@@ -352,7 +349,7 @@ struct probe_call *probe_call_start(struct loop *loop, const struct edge_probe *
 			 .has_port = true,
 			 .host = probe->host,
 			 .port = probe->port,
-			 .path = probe->path },
+			 .path = is_grpc ? "" : probe_url_first_path(&c->a, probe->path) },
 		.address = probe->address,
 		.timeout_ms = probe->timeout_ms,
 	};

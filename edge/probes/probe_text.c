@@ -5,20 +5,17 @@
  */
 #include "edge/probes/probe_text.h"
 
-#include "base/address.h"
 #include "base/cause/cause.h"
 
 const char *probe_text_cause(struct arena *a, const struct probe_peer *peer, const char *cause)
 {
 	const struct probe_url *url = &peer->url;
-	const char *host = url->host;
 
 	if (peer->protocol != PROBE_BY_HTTP)
 		return arena_strdup(a, cause);
-	if (url->has_port)
-		host = arena_address(a, url->host, url->port);
-	return arena_printf(a, "Get \"%s://%s%s%s\": %s", url->tls ? "https" : "http", host,
-			    url->path[0] == '/' ? "" : "/", url->path, cause);
+	return arena_printf(a, "Get \"%s://%s%s%s\": %s", url->tls ? "https" : "http",
+			    probe_url_authority(a, url), url->path[0] == '/' ? "" : "/", url->path,
+			    cause);
 }
 
 const char *probe_text_timeout(struct arena *a, const struct probe_peer *peer)

@@ -333,7 +333,8 @@ struct grpc_client_call *grpc_client_call(struct grpc_client *c, const char *pat
 	nva[n++] = make_header(":authority", c->authority, false);
 	nva[n++] = make_header("te", "trailers", false);
 	nva[n++] = make_header("content-type", "application/grpc", false);
-	nva[n++] = make_header("user-agent", "tripod-grpc", false);
+	if (c->metadata_name == NULL || strcmp(c->metadata_name, "user-agent") != 0)
+		nva[n++] = make_header("user-agent", "tripod-grpc", false);
 	if (c->metadata_name != NULL)
 		nva[n++] = make_header(c->metadata_name, c->metadata_value, false);
 	if (timeout_ms > 0) {

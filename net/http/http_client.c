@@ -366,6 +366,7 @@ struct err *http_request_start(struct loop *loop, struct http_request *r)
 	r->head_request = strcmp(r->method, "HEAD") == 0;
 	llhttp_init(&r->parser, HTTP_RESPONSE, &settings);
 	llhttp_set_lenient_optional_cr_before_lf(&r->parser, r->lenient);
+	llhttp_set_lenient_spaces_after_chunk_size(&r->parser, r->lenient);
 	llhttp_set_lenient_version(&r->parser, r->lenient);
 	llhttp_set_lenient_chunked_length(&r->parser, r->lenient);
 	r->opened = false;

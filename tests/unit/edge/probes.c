@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* edge/probes: messages, redirects and paths; and the bounds of a result. */
 #include "edge/link/messages.h"
+#include "edge/probes/probe_headers.h"
 #include "edge/probes/probe_text.h"
 #include "tests/lib/test.h"
 
@@ -82,7 +83,7 @@ TEST(probe_url, resolves_a_redirect_against_its_url)
 	}
 }
 
-TEST(probe_url, escapes_line_breaks_in_paths)
+TEST(probe_url, makes_a_valid_target_of_any_path)
 {
 	static const struct {
 		const char *path, *want;
@@ -91,13 +92,56 @@ TEST(probe_url, escapes_line_breaks_in_paths)
 		{ "healthz?a=1&b=%20", "/healthz?a=1&b=%20" },
 		{ "/x HTTP/1.1\r\nA: b", "/x%20HTTP/1.1%0D%0AA:%20b" },
 		{ "/\xc3\xa9#part", "/%C3%A9" },
+		{ "/{a}|%2F?{b}%", "/%7Ba%7D%7C%2F?{b}%" },
+		{ "/100%", "/100%25" },
+		{ "http://localhost:80/healthz?a", "/healthz?a" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
 		scoped_buf out = { 0 };
 
-		probe_url_escape_path(BYTES_STR(table[i].path), &out);
+		probe_url_escape_path(BYTES_STR(probe_url_first_path(&a, table[i].path)), &out);
 		CHECK(bytes_eq_str(buf_bytes(&out), table[i].want));
+	}
+}
+
+TEST(probe_headers, follow_the_pod_and_redirects)
+{
+	static const struct {
+		const char *location, *want;
+	} table[] = {
+		{ NULL, "first, User-Agent: own, Connection: close" },
+		{ "/b", "first, User-Agent: own, Connection: close, Referer: http://h:81/a" },
+		{ "http://a:%62@h/b", "h, User-Agent: own, Connection: close, Referer: "
+				      "http://h:81/a, Authorization: Basic YTpi" },
+	};
+	struct edge_header own[] = {
+		{ "host", BYTES_STR("first") },     { "Host", BYTES_STR("second") },
+		{ "User-Agent", BYTES_STR("own") }, { "User-Agent", BYTES_STR("second") },
+		{ "Accept", BYTES_STR("") },        { "Content-Length", BYTES_STR("5") },
+		{ "Broken", BYTES_STR("a\r\nb") },
+	};
+	const struct edge_probe probe = { .user_agent = "default",
+					  .headers = own,
+					  .header_count = ARRAY_SIZE(own) };
+	const struct probe_url from = { .has_port = true, .host = "h", .port = 81, .path = "/a" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
+		struct probe_url url = from;
+		struct probe_headers made;
+		const char *text;
+
+		if (table[i].location != NULL)
+			CHECK(probe_url_follow(&a, &from, BYTES_STR(table[i].location), &url));
+		made = probe_headers_make(&a, &probe, &url, false);
+		text = made.host;
+		for (size_t k = 0; k < made.count; k++)
+			text = arena_printf(&a, "%s, %.*s: %.*s", text,
+					    BYTES_ARGS(made.list[k].name),
+					    BYTES_ARGS(made.list[k].value));
+		CHECK_STR(text, table[i].want);
 	}
 }
 
