@@ -530,7 +530,7 @@ static struct err *check_pods_fit(struct machine *m, uint64_t limit, uint64_t th
 
 	if (e != NULL || limit == 0 || now.pids == 0 ||
 	    (now.memory_limit_bytes != 0 && now.memory_limit_bytes <= limit) ||
-	    now.memory_working_set_bytes + threshold <= limit)
+	    now.memory_needed_bytes + threshold <= limit)
 		return NULL;
 	return err_new(ERR_CONFLICT, "running pods use more memory than is allocatable; the next "
 				     "start of the agent tries again");

@@ -524,6 +524,15 @@ struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from, 
 
 /* ---- Statistics ---- */
 
+/* The kernel drops clean pages of files before it kills, also those that were read repeatedly. */
+static void set_needed_memory(struct runtime_stats *s, uint64_t active_file, uint64_t unwritten)
+{
+	const uint64_t clean = active_file - min(active_file, unwritten);
+
+	s->memory_needed_bytes =
+		s->memory_working_set_bytes - min(clean, s->memory_working_set_bytes);
+}
+
 static struct err *stats_v1(const struct cgroup_layout *l, const char *path,
 			    struct runtime_stats *ret)
 {
@@ -556,6 +565,8 @@ static struct err *stats_v1(const struct cgroup_layout *l, const char *path,
 	ret->major_page_faults = find_number(stat, "total_pgmajfault");
 	ret->memory_working_set_bytes =
 		ret->memory_usage_bytes - min(inactive, ret->memory_usage_bytes);
+	set_needed_memory(ret, find_number(stat, "total_active_file"),
+			  find_number(stat, "total_dirty") + find_number(stat, "total_writeback"));
 	snprintf(dir, sizeof(dir), "%s%s", cgroup_v1_mount(l, "pids"), path);
 	return read_number(dir, "pids.current", &ret->pids);
 }
@@ -594,6 +605,8 @@ static struct err *stats_v2(const struct cgroup_layout *l, const char *path,
 	ret->major_page_faults = find_number(stat, "pgmajfault");
 	ret->memory_working_set_bytes =
 		ret->memory_usage_bytes - min(inactive, ret->memory_usage_bytes);
+	set_needed_memory(ret, find_number(stat, "active_file"),
+			  find_number(stat, "file_dirty") + find_number(stat, "file_writeback"));
 	return read_number(dir, "pids.current", &ret->pids);
 }
 

@@ -164,6 +164,7 @@ struct runtime_stats {
 	uint64_t cpu_usage_ns; /* Since the start. */
 	uint64_t memory_usage_bytes;
 	uint64_t memory_working_set_bytes; /* usage - inactive_file, like cAdvisor. */
+	uint64_t memory_needed_bytes;      /* The working set without its clean page cache. */
 	uint64_t memory_rss_bytes;
 	uint64_t memory_limit_bytes; /* 0 = none. */
 	uint64_t memory_cache_bytes, memory_swap_bytes;

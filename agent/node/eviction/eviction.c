@@ -86,7 +86,7 @@ static void observe_pods(struct eviction *e)
 
 	if (err == NULL)
 		eviction_bound_memory(&e->seen[EVICTION_MEMORY], pods.memory_limit_bytes,
-				      pods.memory_working_set_bytes);
+				      pods.memory_needed_bytes);
 }
 
 /* Observes the node and updates its conditions. Returns the signal to act on, or

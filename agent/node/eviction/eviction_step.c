@@ -11,10 +11,9 @@
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/timestamp.h"
 
-void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
-			   uint64_t working_set)
+void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit, uint64_t needed)
 {
-	const uint64_t left = limit - min(limit, working_set);
+	const uint64_t left = limit - min(limit, needed);
 
 	if (limit != 0)
 		memory->available = min(memory->available, left);

@@ -16,8 +16,7 @@ struct eviction_observation {
 };
 /* Lowers the available memory to what the cgroup of all pods has left, since the OOM killer acts at
  * its limit (kubelet: allocatableMemory.available). limit: 0 = none. */
-void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
-			   uint64_t working_set);
+void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit, uint64_t needed);
 struct eviction_state {
 	bool pressure[EVICTION_CONDITIONS];
 	int64_t seen_ms[EVICTION_CONDITIONS]; /* Time of the last pressure, by condition. */

@@ -59,7 +59,7 @@ static void read_stats(struct eviction_survey *s, const char *cgroup, uint64_t *
 		cgroup[0] == '\0' ? NULL : s->runtime->ops->stats(s->runtime, cgroup, &stats);
 
 	err_free(e); /* A cgroup that was removed meanwhile uses nothing. */
-	*memory_bytes = stats.memory_working_set_bytes;
+	*memory_bytes = stats.memory_needed_bytes;
 	*processes = stats.pids;
 }
 

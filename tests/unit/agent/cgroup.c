@@ -219,12 +219,14 @@ TEST(cgroup, reads_statistics_of_version_2)
 	write_test_file(g, "memory.current", "1000\n");
 	write_test_file(g, "memory.max", "max\n");
 	write_test_file(g, "memory.stat",
-			"anon 600\nfile 400\ninactive_file 300\npgfault 5\npgmajfault 2\n");
+			"anon 600\nfile 400\ninactive_file 300\nactive_file 90\nfile_dirty "
+			"7\nfile_writeback 3\npgfault 5\npgmajfault 2\n");
 	write_test_file(g, "pids.current", "3\n");
 	CHECK_OK(cgroup_stats(&l, "/g", &s));
 	CHECK_INT(s.cpu_usage_ns, 1234000);
 	CHECK_INT(s.memory_usage_bytes, 1000);
 	CHECK_INT(s.memory_working_set_bytes, 700);
+	CHECK_INT(s.memory_needed_bytes, 620);
 	CHECK_INT(s.memory_rss_bytes, 600);
 	CHECK_INT(s.memory_limit_bytes, 0);
 	CHECK_INT(s.page_faults, 5);
@@ -263,6 +265,10 @@ TEST(cgroup, reads_statistics_of_version_1)
 	CHECK_INT(s.memory_working_set_bytes, 0);
 	CHECK_INT(s.memory_limit_bytes, 0);
 	CHECK_INT(s.pids, 2);
+	write_test_file(g[1], "memory.stat",
+			"total_inactive_file 100\ntotal_active_file 800\ntotal_dirty 50\n");
+	CHECK_OK(cgroup_stats(&l, "/g", &s));
+	CHECK_INT(s.memory_needed_bytes, 150);
 	for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
 		free(g[i]);
 }
