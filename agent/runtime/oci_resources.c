@@ -103,10 +103,12 @@ static int64_t get_limit(const struct value *pod, const struct value *container,
 struct runtime_limits oci_container_limits(const struct value *pod, const struct value *container)
 {
 	int64_t cpu = get_limit(pod, container, "cpu");
-	int64_t request = oci_resource(container, "requests", "cpu");
+	int64_t request = cpu;
 
+	if (value_get(value_path(container, "resources.requests"), "cpu") != NULL)
+		request = oci_resource(container, "requests", "cpu");
 	return (struct runtime_limits){
-		.cpu_shares = oci_cpu_shares(request != 0 ? request : cpu),
+		.cpu_shares = oci_cpu_shares(request),
 		.cpu_quota_us = oci_cpu_quota_us(cpu),
 		.memory_bytes = get_limit(pod, container, "memory"),
 		.no_swap = true,
@@ -136,8 +138,7 @@ struct runtime_limits oci_pod_limits(const struct value *pod)
 	struct quantity limit = oci_pod_resource(pod, "limits", cpu);
 	struct runtime_limits limits = { 0 };
 
-	/* An unset request defaults to the limit (as in the API). */
-	limits.cpu_shares = oci_cpu_shares(quantity_milli(request.nano != 0 ? &request : &limit));
+	limits.cpu_shares = oci_cpu_shares(quantity_milli(&request));
 	if (is_limited(pod, "cpu"))
 		limits.cpu_quota_us = oci_cpu_quota_us(quantity_milli(&limit));
 	if (is_limited(pod, "memory")) {

@@ -129,8 +129,9 @@ struct capability_list {
 	uint64_t named;
 };
 
-static struct err *read_capabilities(const struct oci_spec_input *in, const char *verb,
-				     struct capability_list *ret)
+/* Like runc and crun, this skips unknown names. */
+static void read_capabilities(const struct oci_spec_input *in, const char *verb,
+			      struct capability_list *ret)
 {
 	const struct value *names =
 		value_get(value_path(in->container, "securityContext.capabilities"), verb);
@@ -143,11 +144,7 @@ static struct err *read_capabilities(const struct oci_spec_input *in, const char
 			ret->all = true;
 		else if (number >= 0)
 			ret->named |= UINT64_C(1) << number;
-		else
-			return err_new(ERR_BAD_REQUEST, "unknown capability \"%.*s\" to %s",
-				       BYTES_ARGS(name), verb);
 	}
-	return NULL;
 }
 
 /* In containerd's order: add all, drop all, add the named ones, drop the named ones. */
@@ -160,8 +157,8 @@ static struct err *resolve_capabilities(const struct oci_spec_input *in, uint64_
 		*ret = in->host.capabilities;
 		return NULL;
 	}
-	TRY(read_capabilities(in, "add", &add));
-	TRY(read_capabilities(in, "drop", &drop));
+	read_capabilities(in, "add", &add);
+	read_capabilities(in, "drop", &drop);
 	lacking = add.named & ~drop.named & ~in->host.capabilities;
 	if (lacking != 0)
 		return err_new(ERR_BAD_REQUEST,

@@ -15,6 +15,7 @@
 #include <pty.h>
 #include <signal.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -256,6 +257,7 @@ static struct err *open_pipe(struct session *s, struct loop_pipe *p,
 
 	if (pipe2(fds, O_CLOEXEC) != 0)
 		return err_errno(errno, "cannot create a pipe");
+	fchmod(fds[0], 0666); /* For /dev/stdin and /dev/stdout in a user namespace. */
 	*ret_theirs = fds[ours_reads ? 1 : 0];
 	return loop_pipe_open(s->server->config.loop, p, fds[ours_reads ? 0 : 1], ops);
 }

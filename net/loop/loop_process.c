@@ -16,6 +16,7 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <sys/pidfd.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -352,7 +353,8 @@ static struct err *spawn_process(struct loop_process *p, const struct child_fds 
 	if (program == NULL)
 		return err_errno(errno, "cannot run %s", p->argv[0]);
 	sigemptyset(&none);
-	sigfillset(&all);
+	/* sigfillset leaves out the C library's own signals, which posix_spawn would then ignore. */
+	memset(&all, 0xff, sizeof(all));
 	posix_spawnattr_init(&attr);
 	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK |
 						POSIX_SPAWN_SETSIGDEF);
@@ -389,6 +391,9 @@ static struct err *start_child(struct loop_process *p, int *ret_out_fd)
 		return err_errno(errno, "cannot open /dev/null");
 	if (capture && pipe2(ends, O_CLOEXEC) != 0)
 		return err_errno(errno, "cannot make a pipe");
+	/* A command in a user namespace could not open /dev/stdout otherwise. */
+	if (capture)
+		fchmod(ends[1], 0622);
 	e = child_fds_open(p, null_fd, ends[1], &fds);
 	if (e == NULL)
 		e = spawn_process(p, &fds);

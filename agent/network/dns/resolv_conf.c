@@ -200,7 +200,7 @@ static void add_config(const struct value *config, struct arena *a, struct setti
 		const struct value *value = value_get(option, "value");
 		const char *name = value_get_cstr(a, option, "name");
 
-		if (value == NULL || value->type != VALUE_STRING)
+		if (value_bytes(value).len == 0)
 			options_put(&s->options, BYTES_STR(name));
 		else
 			options_put(&s->options, BYTES_STR(arena_printf(a, "%s:%s", name,
@@ -290,6 +290,8 @@ static void add_aliases(const struct value *pod, struct buf *out)
 		struct bytes ip = value_get_bytes(alias, "ip");
 
 		buf_add(out, ip.data, ip.len);
+		if (value_count(names) == 0)
+			buf_add_byte(out, '\t');
 		for (size_t j = 0; j < value_count(names); j++) {
 			struct bytes name = value_bytes(value_at(names, j));
 

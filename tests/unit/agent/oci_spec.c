@@ -136,6 +136,10 @@ TEST(oci_spec, settings_change_their_part)
 		  SECURE("\"capabilities\":{\"drop\":[\"all\"],\"add\":[\"net_admin\",\"Cap_Kill\"]"
 			 "}"),
 		  "process.capabilities.bounding", "[\"CAP_KILL\",\"CAP_NET_ADMIN\"]" },
+		{ "{}",
+		  SECURE("\"capabilities\":{\"drop\":[\"FLY\",\"ALL\"],\"add\":[\"SWIM\",\"KILL\"]"
+			 "}"),
+		  "process.capabilities.bounding", "[\"CAP_KILL\"]" },
 		{ "{}", SECURE("\"capabilities\":{\"drop\":[\"chown\"]}"),
 		  "process.capabilities.bounding.0", "\"CAP_DAC_OVERRIDE\"" },
 		{ "{}", SECURE("\"capabilities\":{\"add\":[\"ALL\"],\"drop\":[\"ALL\"]}"),
@@ -176,6 +180,8 @@ TEST(oci_spec, settings_change_their_part)
 		{ "{}", RESOURCES("\"cpu\":\"250m\"", "\"cpu\":\"1500m\",\"memory\":\"64Mi\""),
 		  "linux.resources.cpu", "{\"shares\":256,\"quota\":150000,\"period\":100000}" },
 		{ "{}", RESOURCES("", "\"cpu\":\"1\""), "linux.resources.cpu.shares", "1024" },
+		{ "{}", RESOURCES("\"cpu\":\"0\"", "\"cpu\":\"1\""), "linux.resources.cpu.shares",
+		  "2" },
 		{ "{}", RESOURCES("", "\"cpu\":\"1m\""), "linux.resources.cpu",
 		  "{\"shares\":2,\"quota\":1000,\"period\":100000}" },
 		{ "{}", RESOURCES("", "\"memory\":\"64Mi\""), "linux.resources.memory",
@@ -256,10 +262,6 @@ TEST(oci_spec, rejects_what_the_node_cannot_provide)
 	} table[] = {
 		{ "{}", SECURE("\"capabilities\":{\"add\":[\"SYS_RESOURCE\"]}"),
 		  "capability SYS_RESOURCE cannot be added: the node's agent does not have it" },
-		{ "{}", SECURE("\"capabilities\":{\"add\":[\"FLY\"]}"),
-		  "unknown capability \"FLY\" to add" },
-		{ "{}", SECURE("\"capabilities\":{\"drop\":[\"FLY\"]}"),
-		  "unknown capability \"FLY\" to drop" },
 		{ "{\"hostUsers\":false}", "{}",
 		  "user or group 0 is outside the pod's user namespace of 0 IDs" },
 		{ "{}", SECURE("\"seccompProfile\":{\"type\":\"Localhost\"}"),

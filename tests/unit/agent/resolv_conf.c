@@ -41,8 +41,8 @@ TEST(resolv_conf, policies)
 		{ "{\"dnsPolicy\":\"None\",\"dnsConfig\":{\"nameservers\":[\"1.1.1.1\",\"1.1.1.1\"]"
 		  ","
 		  "\"searches\":[\"a.b\"],\"options\":[{\"name\":\"ndots\",\"value\":\"2\"},{"
-		  "\"name\":\"edns0\"}]}}",
-		  "10.96.0.10", "search a.b\nnameserver 1.1.1.1\noptions ndots:2 edns0\n" },
+		  "\"name\":\"edns0\"},{\"name\":\"rotate\",\"value\":\"\"}]}}",
+		  "10.96.0.10", "search a.b\nnameserver 1.1.1.1\noptions ndots:2 edns0 rotate\n" },
 		{ "{\"dnsConfig\":{\"options\":[{\"name\":\"ndots\",\"value\":\"1\"}]}}",
 		  "10.96.0.10",
 		  "search ns.svc.cluster.local svc.cluster.local cluster.local example.com\n"

@@ -54,10 +54,11 @@ TEST(loop_process, exit_status_and_output_are_reported)
 		  .timeout_ms = 20 },
 		/* A process that keeps the output open does not delay the end. */
 		{ "echo a; { trap '' HUP; exec sleep 1; } & exit 5", "exit 5 signal 0 'a\n'" },
-		/* Signals 1 to 28 are neither blocked nor ignored (glibc ignores 32 and 33). */
-		{ "sed -n 's/^Sig\\(Blk\\|Ign\\):.*\\(.......\\)$/\\2/p' /proc/self/status | sort "
+		/* No signal is blocked or ignored, not even glibc's own 32 and 33. */
+		{ "sed -n 's/^Sig\\(Blk\\|Ign\\):.*\\(.\\{9\\}\\)$/\\2/p' /proc/self/status | sort "
 		  "-u",
-		  "exit 0 signal 0 '0000000\n'" },
+		  "exit 0 signal 0 '000000000\n'" },
+		{ "stat -L -c %a /proc/self/fd/1", "exit 0 signal 0 '622\n'" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
