@@ -373,6 +373,9 @@ static struct err *set_process(struct container_start *s, const struct env_list 
 			       const struct env_list *seen, struct oci_spec_input *in)
 {
 	static const char *const none[] = { NULL };
+	const bool is_of_image = value_empty(value_get(s->spec, "command")) &&
+				 value_empty(value_get(s->spec, "args"));
+	struct err *e;
 
 	in->env = (const char *const *)env->items;
 	if (container_uses_cri(s)) {
@@ -383,11 +386,11 @@ static struct err *set_process(struct container_start *s, const struct env_list 
 		in->env = own;
 		in->args = none;
 		in->uid = s->user.name[0] != '\0' ? 0 : in->uid;
-		if (value_empty(value_get(s->spec, "command")) &&
-		    value_empty(value_get(s->spec, "args")))
+		if (is_of_image)
 			return NULL;
 	}
-	return command_build(&s->a, s->spec, &s->rootfs.config, seen, &in->args);
+	e = command_build(&s->a, s->spec, &s->rootfs.config, seen, &in->args);
+	return is_of_image ? container_refuse_as_runtime(s, e) : e;
 }
 
 struct err *container_config_write(struct container_start *s)

@@ -339,13 +339,20 @@ static struct err *save_stop_signal(struct container_start *s)
 	return file_write(arena_printf(&s->a, "%s/stop-signal", s->bundle), BYTES_STR(name), 0600);
 }
 
+struct err *container_refuse_as_runtime(struct container_start *s, struct err *e)
+{
+	s->runtime_refuses = e != NULL;
+	return e;
+}
+
 static struct err *read_files(struct container_start *s)
 {
 	if (container_uses_cri(s))
 		TRY(container_user_unresolved(&s->tree->pod, s->spec, s->image.user, &s->user));
 	else
-		TRY(container_user(&s->tree->pod, s->spec, s->rootfs.config.user, s->rootfs.rootfs,
-				   &s->user));
+		TRY(container_refuse_as_runtime(s, container_user(&s->tree->pod, s->spec,
+								  s->rootfs.config.user,
+								  s->rootfs.rootfs, &s->user)));
 	TRY(container_user_check(&s->tree->pod, s->spec, s->rootfs.config.user, &s->user));
 	if (value_true(value_path(s->spec, "securityContext.privileged")))
 		TRY(oci_devices_read(&s->a, &s->devices, &s->device_count));
@@ -353,7 +360,7 @@ static struct err *read_files(struct container_start *s)
 	TRY(container_env_files_read(s));
 	TRY(container_image_volumes_copy(s));
 	TRY(confine_choose_profile(s));
-	return read_seccomp(s);
+	return container_refuse_as_runtime(s, read_seccomp(s));
 }
 
 static void run_read_files(struct loop_job *job)

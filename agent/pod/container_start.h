@@ -111,5 +111,7 @@ struct selinux_labels container_labels(struct container_start *s);
 /* Writes config.json into s->config from the results of the earlier phases. Errors have the
  * messages of CreateContainerConfigError. */
 struct err *container_config_write(struct container_start *s) MUST_CHECK;
+/* Returns `e`, which may be NULL, and gives it the reason CreateContainerError. */
+struct err *container_refuse_as_runtime(struct container_start *s, struct err *e) MUST_CHECK;
 
 #endif

@@ -45,8 +45,9 @@ struct pod_report {
 	uint64_t delay_ms;
 	struct client_call call;
 	bool in_flight, stopped;
-	bool overwritten; /* The cluster no longer has the accepted status. */
-	bool deleting;    /* The object is to be deleted. */
+	bool overwritten;             /* The cluster no longer has the accepted status. */
+	bool deleting;                /* The object is to be deleted. */
+	bool has_recursive_read_only; /* The pod's directory names its handler, but is removed first. */
 	struct buf body;
 	/* The status being sent and the last one that was accepted, in two arenas that are
 	 * swapped. */
@@ -303,6 +304,13 @@ static bool delays_end(const struct pod_worker *w)
 	return pod_fenced_has_volumes(w) || pod_has_claims(w);
 }
 
+static bool lacks_recursive_read_only(struct pod_report *r)
+{
+	if (!r->has_recursive_read_only)
+		r->has_recursive_read_only = runtime_class_has_recursive_read_only(r->w);
+	return !r->has_recursive_read_only;
+}
+
 static struct value compute_status(struct pod_report *r, struct arena *a)
 {
 	struct pod_worker *w = r->w;
@@ -311,7 +319,7 @@ static struct value compute_status(struct pod_report *r, struct arena *a)
 		.pod = &w->tree->pod,
 		.record = &w->record,
 		.previous = known_status(r),
-		.lacks_recursive_read_only = !runtime_class_has_recursive_read_only(w),
+		.lacks_recursive_read_only = lacks_recursive_read_only(r),
 		.delays_end = delays_end(w),
 		.host_ips = { config->host_ips[0], config->host_ips[1] },
 		.runtime = config->runtime_name,

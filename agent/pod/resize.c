@@ -43,6 +43,7 @@ struct pod_resize {
 	bool lifts;  /* The limits of a container change. */
 	struct resized *items;
 	size_t count;
+	bool is_retry;
 	struct err *err;
 };
 
@@ -313,18 +314,28 @@ static void record_results(struct pod_resize *z)
 	}
 }
 
+static void record_failure(struct pod_resize *z)
+{
+	struct pod_worker *w = z->w;
+	struct pod_record *r = &w->record;
+
+	/* With cgroup v1, the quota of a removed container binds its pod for another moment. */
+	if (z->err->code != ERR_CONFLICT && !z->is_retry)
+		return;
+	if (r->resize_error == NULL || strcmp(r->resize_error, z->err->message) != 0)
+		emit_resize_event(w, EVENT_WARNING, "ResizeError", "error", &w->tree->pod,
+				  z->err->message);
+	record_set(&r->resize_error, z->err->message);
+}
+
 static void on_cgroups_written(struct loop_job *job)
 {
 	struct pod_resize *z = container_of(job, struct pod_resize, job);
 	struct pod_worker *w = z->w;
-	struct pod_record *r = &w->record;
 
 	w->resize = NULL;
 	if (z->err != NULL) {
-		if (r->resize_error == NULL || strcmp(r->resize_error, z->err->message) != 0)
-			emit_resize_event(w, EVENT_WARNING, "ResizeError", "error", &w->tree->pod,
-					  z->err->message);
-		record_set(&r->resize_error, z->err->message);
+		record_failure(z);
 		w->resize_retry_ms = pod_worker_now(w) + RETRY_MS;
 	} else
 		record_results(z);
@@ -377,6 +388,7 @@ static void begin_resize(struct pod_worker *w)
 	choose_items(z);
 	z->limits = pod_limits(&z->a, w, z);
 	z->lowers = z->limits.memory_bytes != 0 && (had == 0 || z->limits.memory_bytes < had);
+	z->is_retry = w->resize_retry_ms != 0;
 	w->resize_retry_ms = 0;
 	if (z->count == 0 && !pod_differs(&z->a, w, &z->limits)) {
 		/* Other containers have to exit or start first; their change causes the next

@@ -196,7 +196,7 @@ static bool is_ready(const struct pod_container *c)
 	if (c->kind == CONTAINER_INIT && !c->sidecar)
 		return has_ended(c) && c->end.exit_code == 0;
 	/* A container that is being stopped stays ready until its probe fails (KEP-1672). */
-	return is_running(c) && c->ready;
+	return is_running(c) && c->ready && c->kind != CONTAINER_EPHEMERAL;
 }
 
 static struct value parse_stored(struct arena *a, const char *text)
@@ -333,8 +333,10 @@ static struct value container_status(struct arena *a, const struct pod_status_in
 	value_set_str(a, &s, "image", image);
 	value_set_str(a, &s, "imageID", c->image_id != NULL ? c->image_id : "");
 	value_set_nonempty(a, &s, "containerID", container_uri(a, in, id));
-	value_set(a, &s, "started",
-		  value_bool(is_running(c) && (c->started || c->phase == CONTAINER_STOPPING)));
+	if (c->kind != CONTAINER_EPHEMERAL)
+		value_set(a, &s, "started",
+			  value_bool(is_running(c) &&
+				     (c->started || c->phase == CONTAINER_STOPPING)));
 	set_resources(a, &s, c);
 	set_volume_mounts(a, in, &s, c);
 	set_user(a, &s, c);

@@ -208,6 +208,25 @@ TEST(pod_status, an_init_container_that_runs_again_is_not_ready)
 	}
 }
 
+TEST(pod_status, an_ephemeral_container_is_neither_ready_nor_started)
+{
+	scoped_arena a = { 0 };
+	struct value pod, status;
+	struct pod_record r = { 0 };
+	const struct value *debugger;
+
+	pod_of(&a, "Always", &pod, &r);
+	set_containers(&r, "i0 sR cR dR");
+	pod_record_find(&r, "d")->kind = CONTAINER_EPHEMERAL;
+	status = pod_status(&a,
+			    &(struct pod_status_input){ .pod = &pod, .record = &r, .now_ms = NOW });
+	debugger = value_at(value_get(&status, "ephemeralContainerStatuses"), 0);
+	CHECK(value_path(debugger, "state.running") != NULL);
+	CHECK(!value_true(value_get(debugger, "ready")));
+	CHECK(value_get(debugger, "started") == NULL);
+	pod_record_deinit(&r);
+}
+
 TEST(pod_status, writes_a_complete_status)
 {
 	scoped_arena a = { 0 };
