@@ -241,6 +241,11 @@ tests_e2e_etcdcheck_SOURCES = \
 tests_e2e_etcdcheck_LDADD = $(etcd_client_libs)
 $(tests_e2e_etcdcheck_OBJECTS): | $(pb_c_h)
 
+# Its test compiles it, statically and without sanitizers.
+EXTRA_DIST += \
+	tests/lib/originals/kubelet/observer/main.c \
+	tests/lib/originals/kubelet/observer/report.c
+
 # The store beside etcd 3.5 (docs/internals/tests/measurements.md), as root. BENCH_STORE_FLAGS: see tests/bench/bench-store --help.
 bench-store: tripod tests/bench/etcdload
 	$(top_srcdir)/tests/bench/bench-store --build $(abs_top_builddir) $(BENCH_STORE_FLAGS)
