@@ -42,7 +42,7 @@ def has_files_of_the_api(volume):
     return bool(volume.keys() & {"configMap", "secret", "downwardAPI", "projected"})
 
 
-# ---- kubelet is older than the release that Tripod follows ----
+# ---- the originals are older than the releases that Tripod follows ----
 
 @accept(r"status\.(allocatedResources|resources)\..*")
 def resources_of_the_pod(d):
@@ -54,6 +54,13 @@ def resources_of_the_pod(d):
 def event_of_a_resize(d):
     """kubelet 1.36 has it too."""
     return d.kubelet is None
+
+
+@accept(r"main: \w+ /volumes/image/.*")
+def part_of_an_image_volume(d):
+    """containerd 2.1 ignores the subPath, and mounts the whole image."""
+    within_image = d.fact.replace("/volumes/image/", "/volumes/image/etc/")
+    return "subPath" in container_of(d)["volumeMounts"][-1] and d.agent == d.kubelet_facts.get(within_image)
 
 
 # ---- kubelet loses information ----
@@ -96,6 +103,12 @@ def end_of_init_during_deletion(d):
     """kubelet decides by an outdated status whether the pod was initialized, and so leaves its containers waiting."""
     has_succeeded = d.agent_facts.get("status.initContainerStatuses[main].state.terminated.exitCode") == "0"
     return d.pair.variant == "is_deleted_during_init" and has_succeeded and d.kubelet in (None, "PodInitializing")
+
+
+@accept(r"event Warning BackOff \S+")
+def back_off_that_has_passed(d):
+    """On a busy machine, kubelet notices an exit only when the back-off is over."""
+    return d.kubelet is None and d.pair.variant == "backs_off"
 
 
 # ---- Tripod does better on purpose ----
@@ -175,9 +188,15 @@ def malformed_header_of_a_response(d):
 @accept(r"request (line|referer) of \w+")
 def spelling_of_the_target(d):
     """kubelet drops the first segment after two slashes, which Go takes for a host, and does not escape a query.
-    Its Referer has the fragment."""
+    Its Referer has the fragment, and may have an empty path."""
     ours = (d.agent or "").replace("//a/b", "/b").replace("//x/", "/x/").replace("=%C3%A9", "=Ã©")
-    return d.kubelet and ours == d.kubelet.replace("#b", "")
+    return d.kubelet and ours == d.kubelet.replace("#b", "").replace("PORT?", "PORT/?")
+
+
+@accept(r"event Warning FailedPreStopHook \S+")
+def hook_with_a_socket(d):
+    """The API accepts tcpSocket for a hook, and kubelet always lets it fail. The agent connects."""
+    return d.agent is None and d.pair.variant == ("socket is open", "preStop")
 
 
 # ---- without effect on programs ----
