@@ -290,7 +290,6 @@ static void describe_http(struct handler_run *run, struct edge_probe *ret)
 	ret->host = run->peer.url.host;
 	ret->port = (uint16_t)run->peer.url.port;
 	ret->path = run->peer.url.path;
-	ret->user_agent = run->h->user_agent;
 	ret->header_count = 0;
 	ret->headers = arena_alloc(&run->a, (value_count(headers) + 1) * sizeof(*ret->headers));
 	VALUE_FOR(item, headers) {
@@ -312,6 +311,7 @@ static void ask_prober(struct handler_run *run)
 		probe->kind = EDGE_GRPC_PROBE;
 		probe->service = value_get_cstr(&run->a, value_get(h->action, "grpc"), "service");
 	}
+	probe->user_agent = h->user_agent;
 	probe->address = run->peer.address;
 	if (h->timeout_ms != 0)
 		probe->timeout_ms =

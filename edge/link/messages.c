@@ -192,6 +192,7 @@ static void describe_probe(struct fields *f, struct edge_message *m)
 	p->kind = (enum edge_probe_kind)kind;
 	fields_text(f, &p->address);
 	FIELDS_NUMBER(f, &p->timeout_ms);
+	fields_text(f, &p->user_agent);
 	if (p->kind == EDGE_GRPC_PROBE) {
 		fields_text(f, &p->service);
 		return;
@@ -200,7 +201,6 @@ static void describe_probe(struct fields *f, struct edge_message *m)
 	fields_text(f, &p->host);
 	FIELDS_NUMBER(f, &p->port);
 	fields_text(f, &p->path);
-	fields_text(f, &p->user_agent);
 	FIELDS_ARRAY(f, p->headers, p->header_count, SIZE_MAX);
 	for (size_t i = 0; i < p->header_count; i++) {
 		fields_text(f, &p->headers[i].name);

@@ -165,7 +165,7 @@ struct edge_probe {
 	enum edge_probe_kind kind;
 	const char *address; /* Numeric, with the port. */
 	uint64_t timeout_ms; /* 0 = no limit. */
-	const char *service; /* Only for gRPC. The others are only for HTTP. */
+	const char *service; /* Only for gRPC. The others but user_agent are only for HTTP. */
 	bool tls;
 	const char *host; /* As the pod names it. */
 	uint16_t port;

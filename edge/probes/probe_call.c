@@ -16,7 +16,6 @@
 #include "edge/probes/probe_text.h"
 #include "net/grpc/grpc.h"
 #include "net/http/http_client.h"
-#include "proto/kubernetes_version.h"
 #include "proto/out/grpc/health.pb-c.h"
 
 #define BODY_MAX      10240 /* kubelet's maxRespBodyLength. */
@@ -296,7 +295,7 @@ static struct err *start_grpc(struct probe_call *c)
 {
 	struct grpc_client_config config = { .connect_timeout_ms = c->probe->timeout_ms,
 					     .metadata_name = "user-agent",
-					     .metadata_value = "kube-probe/" KUBERNETES_RELEASE,
+					     .metadata_value = c->probe->user_agent,
 					     .on_down = on_grpc_down,
 					     .data = c };
 	Grpc__Health__V1__HealthCheckRequest request = GRPC__HEALTH__V1__HEALTH_CHECK_REQUEST__INIT;

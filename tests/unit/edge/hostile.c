@@ -269,7 +269,10 @@ static void on_probe_done(struct prober_request *r, const struct edge_result *re
 TEST(edge_prober, a_request_gets_one_result_and_only_its_own)
 {
 	struct prober_request request = {
-		.probe = { .kind = EDGE_GRPC_PROBE, .address = "", .service = "" },
+		.probe = { .kind = EDGE_GRPC_PROBE,
+			   .address = "",
+			   .service = "",
+			   .user_agent = "" },
 		.done = on_probe_done,
 	};
 	struct prober *p;
