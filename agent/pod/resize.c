@@ -365,6 +365,7 @@ static void choose_items(struct pod_resize *z)
 		}
 		limits = pod_container_limits(w->pods, &w->tree->pod, c->spec);
 		limits.sets_qos = owns_qos(&limits.qos, c->limits);
+		limits.former_cpu_shares = parse_limits(c->limits).cpu_shares;
 		z->lifts |= container_differs(&z->a, w, c, WITHOUT_QOS);
 		z->items[z->count++] = (struct resized){
 			.name = arena_strdup(&z->a, c->name),

@@ -13,6 +13,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -399,9 +400,33 @@ static struct err *set_limits_v1(const struct cgroup_layout *l, const char *path
 }
 
 /* KEP-2254: converts shares (2 to 262144) to weight (1 to 10000). */
-static struct err *set_weight_v2(const char *dir, uint64_t shares)
+static uint64_t linear_weight(uint64_t shares)
 {
-	return write_number(dir, "cpu.weight", (int64_t)(1 + (shares - 2) * 9999 / 262142));
+	return 1 + (shares - 2) * 9999 / 262142;
+}
+
+/* Newer releases of runc and crun use a parabola of the logarithms, so that 1024 becomes 100. */
+static uint64_t curved_weight(uint64_t shares)
+{
+	const double bits = log2((double)shares);
+
+	return (uint64_t)ceil(pow(10, (bits - 1) * (bits + 126) / 612));
+}
+
+/* A resized container keeps the scale of its runtime, which the others of its pod have too. */
+static struct err *set_weight_v2(const char *dir, uint64_t shares, uint64_t former_shares)
+{
+	uint64_t weight = linear_weight(shares), present = 0;
+
+	if (former_shares != 0) {
+		TRY(read_number(dir, "cpu.weight", &present));
+		if (present == curved_weight(former_shares))
+			weight = curved_weight(shares);
+		else if (present != linear_weight(former_shares) &&
+			 present == curved_weight(shares))
+			return NULL; /* An earlier attempt has set it. */
+	}
+	return write_number(dir, "cpu.weight", (int64_t)weight);
 }
 
 /* 0 = no limit. */
@@ -439,7 +464,7 @@ static struct err *set_limits_v2(const struct cgroup_layout *l, const char *path
 	TRY(make_dirs(l->unified, path, true, false));
 	snprintf(dir, sizeof(dir), "%s%s", l->unified, path);
 	if (limits->cpu_shares != 0)
-		TRY(set_weight_v2(dir, limits->cpu_shares));
+		TRY(set_weight_v2(dir, limits->cpu_shares, limits->former_cpu_shares));
 	if (limits->cpu_quota_us != 0)
 		snprintf(text, sizeof(text), "%lld 100000", (long long)limits->cpu_quota_us);
 	else
@@ -488,7 +513,7 @@ static struct err *set_share_v2(const struct cgroup_layout *l, const char *path,
 	scoped_free char *dir = mem_printf("%s%s", l->unified, path);
 
 	TRY(make_dirs(l->unified, path, true, false));
-	TRY(set_weight_v2(dir, cpu_shares));
+	TRY(set_weight_v2(dir, cpu_shares, 0));
 	return memory_bytes != NULL ? set_max_v2(dir, "memory.max", *memory_bytes) : NULL;
 }
 

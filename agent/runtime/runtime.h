@@ -198,7 +198,8 @@ struct memory_qos {
 
 /* Limits of a pod's cgroup. 0 = no limit (shares: the kernel's default). */
 struct runtime_limits {
-	uint64_t cpu_shares; /* cgroup v1 scale: 1024 = one CPU. */
+	uint64_t cpu_shares;        /* cgroup v1 scale: 1024 = one CPU. */
+	uint64_t former_cpu_shares; /* Of a container that is resized; else 0. */
 	int64_t cpu_quota_us;
 	int64_t memory_bytes;
 	bool no_swap;       /* memory_bytes limits memory and swap together, as for containers. */

@@ -102,6 +102,30 @@ TEST(cgroup, version_2_needs_cpu_memory_and_pids)
 	CHECK_OK(cgroup_check_controllers(&l));
 }
 
+TEST(cgroup, a_resized_container_keeps_the_scale_of_its_weight)
+{
+	static const struct {
+		const char *before, *after;
+	} table[] = { { "39", "79" }, { "79", "79" }, { "100", "174" }, { "174", "174" } };
+	static const char *const files[] = { "cpu.max", "memory.max", "pids.max" };
+	const struct runtime_limits limits = { .cpu_shares = 2048, .former_cpu_shares = 1024 };
+	const char *root = test_dir();
+	scoped_free char *container = mem_printf("%s/c", root);
+	struct cgroup_layout l;
+
+	layout_at(root, true, &l);
+	write_test_file(root, "cgroup.controllers", "cpu\n");
+	write_test_file(root, "cgroup.subtree_control", "");
+	make_dir(root, "c");
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+		write_test_file(container, files[i], "");
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		write_test_file(container, "cpu.weight", table[i].before);
+		CHECK_OK(cgroup_set(&l, "/c", &limits));
+		check_file(container, "cpu.weight", table[i].after);
+	}
+}
+
 TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 {
 	const char *root = test_dir();
