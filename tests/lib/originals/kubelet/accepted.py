@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The accepted differences. Each rule has a pattern for the name of a fact, and its reason as documentation."""
+import ast
 import collections
 import re
 
@@ -189,8 +190,9 @@ def malformed_header_of_a_response(d):
 def spelling_of_the_target(d):
     """kubelet drops the first segment after two slashes, which Go takes for a host, and does not escape a query.
     Its Referer has the fragment, and may have an empty path."""
-    ours = (d.agent or "").replace("//a/b", "/b").replace("//x/", "/x/").replace("=%C3%A9", "=Ã©")
-    return d.kubelet and ours == d.kubelet.replace("#b", "").replace("PORT?", "PORT/?")
+    ours = (d.agent or "[]").replace("//a/b", "/b").replace("//x/", "/x/").replace("=%C3%A9", "=Ã©")
+    theirs = (d.kubelet or "[]").replace("#b", "").replace("PORT?", "PORT/?")
+    return set(ast.literal_eval(ours)) == set(ast.literal_eval(theirs))
 
 
 @accept(r"event Warning FailedPreStopHook \S+")

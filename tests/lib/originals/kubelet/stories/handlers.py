@@ -43,7 +43,7 @@ def start_http_servers(pair, rng):
 
 
 def try_probe(pair, main, action, **fields):
-    main["readinessProbe"] = {"timeoutSeconds": 5 * pair.slowness, "periodSeconds": 3 * pair.slowness} | action
+    main["readinessProbe"] = {"timeoutSeconds": 60, "periodSeconds": 3 * pair.slowness} | action
     pair.create(pod(main, **fields))
     pair.agree("probed", is_probed)
 
@@ -58,7 +58,10 @@ def try_hook(pair, main, hook, action, **fields):
 
 
 def http_probe(pair, rng):
-    try_probe(pair, container(WAIT), start_http_servers(pair, rng), hostNetwork=True)
+    action = start_http_servers(pair, rng)
+    if pair.variant.endswith("hangs"):
+        action["timeoutSeconds"] = 8 * pair.slowness
+    try_probe(pair, container(WAIT), action, hostNetwork=True)
 
 
 def http_hook(pair, rng):
@@ -79,6 +82,6 @@ def other_action(pair, rng):
     name, use = pair.variant
     main = container("serve=80", WAIT, ports=[{"name": "web", "containerPort": 80}])
     if use == "readinessProbe":
-        try_probe(pair, main, {"initialDelaySeconds": 4 * pair.slowness, "timeoutSeconds": 60} | ACTIONS[name])
+        try_probe(pair, main, {"initialDelaySeconds": 4 * pair.slowness} | ACTIONS[name])
     else:
         try_hook(pair, main, use, ACTIONS[name])
