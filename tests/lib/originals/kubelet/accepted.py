@@ -81,10 +81,15 @@ def address_of_an_ended_pod(d):
 
 @accept(r"status\.\w+\[\w+\]\.lastState.*")
 def last_state_of_a_removed_container(d):
-    """kubelet keeps only one dead instance of a container, and reads the states from the runtime."""
+    """kubelet keeps only one instance that does not run, which may be the new one, and reads the states from the runtime."""
     status = d.fact.partition(".lastState")[0]
-    has_ended_again = f"{status}.state.terminated.reason" in d.kubelet_facts and d.kubelet_facts[f"{status}.restartCount"] != "0"
-    return has_ended_again and d.kubelet_facts.get(f"{status}.lastState") == "{}"
+    return d.kubelet_facts.get(f"{status}.lastState") == "{}" and d.kubelet_facts[f"{status}.restartCount"] != "0"
+
+
+@accept(r"log previous=true")
+def log_of_a_removed_container(d):
+    """Without a last state, kubelet finds no previous log."""
+    return d.pair.variant == "fails_once" and (d.kubelet, d.agent) == ("400", "line 0\n")
 
 
 @accept(r"event Warning LifecycleHTTPFallback \S+")
