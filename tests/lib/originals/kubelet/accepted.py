@@ -175,6 +175,12 @@ def failure_with_a_broken_body(d):
     return d.pair.variant == "body of an error breaks off" and bool(d.agent) == d.fact.endswith("failed")
 
 
+@accept(r"\w+: content /sys/fs/cgroup/hugetlb.2MB.max")
+def huge_pages_of_a_container(d):
+    """By default containerd ignores the limit that kubelet asks for (disable_hugetlb_controller)."""
+    return (d.kubelet, d.agent) == ("max\n", "0\n")
+
+
 # ---- a change could break what works with earlier releases ----
 
 @accept(r"order of containerStatuses")
