@@ -102,6 +102,30 @@ TEST(cgroup, version_2_needs_cpu_memory_and_pids)
 	CHECK_OK(cgroup_check_controllers(&l));
 }
 
+TEST(cgroup, a_resized_container_keeps_the_scale_of_its_weight)
+{
+	static const struct {
+		const char *before, *after;
+	} table[] = { { "39", "79" }, { "79", "79" }, { "100", "174" }, { "174", "174" } };
+	static const char *const files[] = { "cpu.max", "memory.max", "pids.max" };
+	const struct runtime_limits limits = { .cpu_shares = 2048, .former_cpu_shares = 1024 };
+	const char *root = test_dir();
+	scoped_free char *container = mem_printf("%s/c", root);
+	struct cgroup_layout l;
+
+	layout_at(root, true, &l);
+	write_test_file(root, "cgroup.controllers", "cpu\n");
+	write_test_file(root, "cgroup.subtree_control", "");
+	make_dir(root, "c");
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+		write_test_file(container, files[i], "");
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		write_test_file(container, "cpu.weight", table[i].before);
+		CHECK_OK(cgroup_set(&l, "/c", &limits));
+		check_file(container, "cpu.weight", table[i].after);
+	}
+}
+
 TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 {
 	const char *root = test_dir();
@@ -219,12 +243,14 @@ TEST(cgroup, reads_statistics_of_version_2)
 	write_test_file(g, "memory.current", "1000\n");
 	write_test_file(g, "memory.max", "max\n");
 	write_test_file(g, "memory.stat",
-			"anon 600\nfile 400\ninactive_file 300\npgfault 5\npgmajfault 2\n");
+			"anon 600\nfile 400\ninactive_file 300\nactive_file 90\nfile_dirty "
+			"7\nfile_writeback 3\npgfault 5\npgmajfault 2\n");
 	write_test_file(g, "pids.current", "3\n");
 	CHECK_OK(cgroup_stats(&l, "/g", &s));
 	CHECK_INT(s.cpu_usage_ns, 1234000);
 	CHECK_INT(s.memory_usage_bytes, 1000);
 	CHECK_INT(s.memory_working_set_bytes, 700);
+	CHECK_INT(s.memory_needed_bytes, 620);
 	CHECK_INT(s.memory_rss_bytes, 600);
 	CHECK_INT(s.memory_limit_bytes, 0);
 	CHECK_INT(s.page_faults, 5);
@@ -263,6 +289,10 @@ TEST(cgroup, reads_statistics_of_version_1)
 	CHECK_INT(s.memory_working_set_bytes, 0);
 	CHECK_INT(s.memory_limit_bytes, 0);
 	CHECK_INT(s.pids, 2);
+	write_test_file(g[1], "memory.stat",
+			"total_inactive_file 100\ntotal_active_file 800\ntotal_dirty 50\n");
+	CHECK_OK(cgroup_stats(&l, "/g", &s));
+	CHECK_INT(s.memory_needed_bytes, 150);
 	for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
 		free(g[i]);
 }
