@@ -178,21 +178,59 @@ static void set_initials(struct arena *a, struct value *v, int (*to_case)(int c)
 		value_moved(v);
 }
 
-/* Removes an annotation. Returns whether it had JSON of this type; others are ignored. */
-static bool take_annotation(struct arena *a, struct value *v, const char *name,
-			    enum value_type type, struct value *ret)
+static void remove_annotation(struct value *v, const char *name)
 {
 	struct value *annotations = metadata_annotations(v);
-	struct value *text = value_get(annotations, name);
+
+	if (value_get(annotations, name) == NULL)
+		return;
+	value_remove(annotations, name);
+	if (annotations->len == 0)
+		value_remove(value_get(v, "metadata"), "annotations");
+}
+
+/* Removes an annotation. Returns whether it had JSON. */
+static bool take_annotation(struct arena *a, struct value *v, const char *name, struct value *ret)
+{
+	const struct value *text = metadata_annotation(v, name);
 	scoped_err struct err *e = NULL;
 
 	if (text == NULL)
 		return false;
 	e = json_parse(a, value_bytes(text), ret);
-	value_remove(annotations, name);
-	if (annotations->len == 0)
-		value_remove(value_get(v, "metadata"), "annotations");
-	return e == NULL && ret->type == type;
+	remove_annotation(v, name);
+	return e == NULL;
+}
+
+/* Users write these annotations. As in Kubernetes, one that does not have its type is ignored. */
+static bool normalize_as(struct arena *a, struct type t, struct value *v)
+{
+	scoped_err struct err *e = NULL;
+
+	if (v->type != VALUE_OBJECT)
+		return false;
+	e = codec_normalize(a, t, v, NULL);
+	return e == NULL;
+}
+
+static bool take_list(struct arena *a, struct value *v, const char *name, struct type element,
+		      struct value *ret)
+{
+	if (!take_annotation(a, v, name, ret) || ret->type != VALUE_LIST)
+		return false;
+	for (uint32_t i = 0; i < value_item_count(ret); i++)
+		if (!normalize_as(a, element, value_item(ret, i)))
+			return false;
+	return true;
+}
+
+static bool take_behavior(struct arena *a, struct value *v, struct value *ret)
+{
+	if (!take_annotation(a, v, AUTOSCALER_BEHAVIOR, ret))
+		return false;
+	set_initials(a, ret, tolower);
+	return normalize_as(a, type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER_BEHAVIOR),
+			    ret);
 }
 
 /* An object with these members of another, and null for those that it lacks. */
@@ -259,6 +297,11 @@ static void hpa_to_v1(struct arena *a, struct value *v)
 	struct value *status;
 	bool have_cpu = false;
 
+	/* In v2 they mean nothing, and must not turn into fields on the way back. */
+	remove_annotation(v, AUTOSCALER_METRICS);
+	remove_annotation(v, AUTOSCALER_BEHAVIOR);
+	remove_annotation(v, AUTOSCALER_CURRENT_METRICS);
+	remove_annotation(v, AUTOSCALER_CONDITIONS);
 	for (uint32_t i = 0; i < value_item_count(metrics); i++) {
 		struct value *utilization =
 			value_path(value_item(metrics, i), "resource.target.averageUtilization");
@@ -336,7 +379,8 @@ static void hpa_to_v2(struct arena *a, struct value *v)
 	struct value list;
 	struct value *status;
 
-	if (take_annotation(a, v, AUTOSCALER_METRICS, VALUE_LIST, &list)) {
+	if (take_list(a, v, AUTOSCALER_METRICS, type_builtin(K8S_AUTOSCALING_V1_METRIC_SPEC),
+		      &list)) {
 		for (uint32_t i = 0; i < value_item_count(&list); i++) {
 			metric_to_v2(a, value_item(&list, i), spec_names, "target");
 			value_append(a, &metrics, *value_item(&list, i));
@@ -348,10 +392,8 @@ static void hpa_to_v2(struct arena *a, struct value *v)
 		add_cpu_metric(a, &metrics, "target", &default_percentage);
 	value_remove(spec, "targetCPUUtilizationPercentage");
 	value_set(a, spec, "metrics", metrics);
-	if (take_annotation(a, v, AUTOSCALER_BEHAVIOR, VALUE_OBJECT, &list)) {
-		set_initials(a, &list, tolower);
+	if (take_behavior(a, v, &list))
 		value_set(a, value_get(v, "spec"), "behavior", list);
-	}
 	status = value_get(v, "status");
 	percentage = value_get(status, "currentCPUUtilizationPercentage");
 	if (percentage != NULL) {
@@ -360,12 +402,14 @@ static void hpa_to_v2(struct arena *a, struct value *v)
 		value_remove(status, "currentCPUUtilizationPercentage");
 		value_set(a, status, "currentMetrics", list);
 	}
-	if (take_annotation(a, v, AUTOSCALER_CURRENT_METRICS, VALUE_LIST, &list)) {
+	if (take_list(a, v, AUTOSCALER_CURRENT_METRICS,
+		      type_builtin(K8S_AUTOSCALING_V1_METRIC_STATUS), &list)) {
 		for (uint32_t i = 0; i < value_item_count(&list); i++)
 			metric_to_v2(a, value_item(&list, i), status_names, "current");
 		value_set(a, value_need_object(a, v, "status"), "currentMetrics", list);
 	}
-	if (take_annotation(a, v, AUTOSCALER_CONDITIONS, VALUE_LIST, &list))
+	if (take_list(a, v, AUTOSCALER_CONDITIONS,
+		      type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER_CONDITION), &list))
 		value_set(a, value_need_object(a, v, "status"), "conditions", list);
 }
 

@@ -167,6 +167,17 @@ def check_autoscalers():
     scaler.version = "autoscaling/v2"
     stores("behavior_in_v1", scaler.get(), "spec.behavior.scaleDown.selectPolicy", "Min")
 
+    metrics = "autoscaling.alpha.kubernetes.io/metrics"
+    stored = must(scaler.get())["spec"]["metrics"]
+    ill_typed = [{"type": "Pods", "pods": {"targetAverageValue": "zz", "selector": {"matchLabels": [1], "matchExpressions": "abcdef"}}}]
+    for version, items in ("v2", [{"type": "Other"}]), ("v1", ill_typed):
+        scaler.version = f"autoscaling/{version}"
+        must(scaler.patch(metadata={"annotations": {metrics: json.dumps(items)}}))
+        scaler.version = "autoscaling/v1"
+        must(scaler.patch(spec={"maxReplicas": 3}))
+        scaler.version = "autoscaling/v2"
+        stores(f"wrong_annotation_in_{version}_is_ignored", scaler.get(), "spec.metrics", stored)
+
 
 def check_services():
     ports = [{"name": "a", "port": 1}, {"name": "b", "port": 2}]
