@@ -127,9 +127,9 @@ static bool is_privileged(const struct oci_spec_input *in)
 struct capability_list {
 	bool all;
 	uint64_t named;
+	struct bytes unknown; /* The last such name. */
 };
 
-/* Like runc and crun, this skips unknown names. */
 static void read_capabilities(const struct oci_spec_input *in, const char *verb,
 			      struct capability_list *ret)
 {
@@ -144,6 +144,8 @@ static void read_capabilities(const struct oci_spec_input *in, const char *verb,
 			ret->all = true;
 		else if (number >= 0)
 			ret->named |= UINT64_C(1) << number;
+		else
+			ret->unknown = name;
 	}
 }
 
@@ -159,6 +161,10 @@ static struct err *resolve_capabilities(const struct oci_spec_input *in, uint64_
 	}
 	read_capabilities(in, "add", &add);
 	read_capabilities(in, "drop", &drop);
+	/* runc and crun skip unknown names, but a typo here would leave the container a capability. */
+	if (drop.unknown.len > 0)
+		return err_new(ERR_BAD_REQUEST, "unknown capability \"%.*s\" to drop",
+			       BYTES_ARGS(drop.unknown));
 	lacking = add.named & ~drop.named & ~in->host.capabilities;
 	if (lacking != 0)
 		return err_new(ERR_BAD_REQUEST,

@@ -137,7 +137,7 @@ TEST(oci_spec, settings_change_their_part)
 			 "}"),
 		  "process.capabilities.bounding", "[\"CAP_KILL\",\"CAP_NET_ADMIN\"]" },
 		{ "{}",
-		  SECURE("\"capabilities\":{\"drop\":[\"FLY\",\"ALL\"],\"add\":[\"SWIM\",\"KILL\"]"
+		  SECURE("\"capabilities\":{\"drop\":[\"ALL\"],\"add\":[\"SWIM\",\"KILL\"]"
 			 "}"),
 		  "process.capabilities.bounding", "[\"CAP_KILL\"]" },
 		{ "{}", SECURE("\"capabilities\":{\"drop\":[\"chown\"]}"),
@@ -262,6 +262,8 @@ TEST(oci_spec, rejects_what_the_node_cannot_provide)
 	} table[] = {
 		{ "{}", SECURE("\"capabilities\":{\"add\":[\"SYS_RESOURCE\"]}"),
 		  "capability SYS_RESOURCE cannot be added: the node's agent does not have it" },
+		{ "{}", SECURE("\"capabilities\":{\"drop\":[\"FLY\"]}"),
+		  "unknown capability \"FLY\" to drop" },
 		{ "{\"hostUsers\":false}", "{}",
 		  "user or group 0 is outside the pod's user namespace of 0 IDs" },
 		{ "{}", SECURE("\"seccompProfile\":{\"type\":\"Localhost\"}"),

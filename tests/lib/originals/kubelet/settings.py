@@ -16,7 +16,7 @@ METADATA = ["metadata.name", "metadata.namespace", "metadata.uid", "metadata.lab
 FIELDS = METADATA + ["spec.nodeName", "spec.serviceAccountName", "status.hostIP", "status.hostIPs", "status.podIP", "status.podIPs"]
 SECCOMP = [{"type": "RuntimeDefault"}, {"type": "Unconfined"}, {"type": "Localhost", "localhostProfile": "own.json"}]
 CAPABILITIES = ["ALL", "NET_ADMIN", "NET_RAW", "SYS_ADMIN", "SYS_PTRACE", "SYS_CHROOT", "SYS_NICE", "chown", "NET_BIND_SERVICE", "BPF",
-                "CAP_KILL", "CAP_IPC_LOCK", "NO_SUCH"]
+                "CAP_KILL", "CAP_IPC_LOCK"]
 RESOURCES = [
     {"requests": {"cpu": "1m"}},
     {"requests": {"cpu": "13m", "memory": "100M"}},
@@ -119,7 +119,7 @@ def volume_mount(rng, volume, may_create):
 
 
 def container_security(rng):
-    capabilities = {"add": some_items(rng, CAPABILITIES, 2), "drop": some_items(rng, CAPABILITIES, 2)}
+    capabilities = {"add": some_items(rng, [*CAPABILITIES, "NO_SUCH"], 2), "drop": some_items(rng, CAPABILITIES, 2)}
     context = some_fields(rng, 0.25, runAsUser=[0, 1000, 1002, 65534], runAsGroup=[0, 50, 5000], readOnlyRootFilesystem=[True],
                           allowPrivilegeEscalation=[True, False], seccompProfile=SECCOMP, capabilities=[capabilities])
     if context.get("allowPrivilegeEscalation", True) and rng.random() < 0.1:
