@@ -205,9 +205,18 @@ TEST(cel, cost_is_limited)
 TEST(cel, passes_over_long_texts_are_charged)
 {
 	static const char *const rows[] = {
-		"size(s)",      "s.charAt(0)", "isQuantity(s)", "s in self", "[s, s].isSorted()",
-		"[s, s].max()", "[s].sort()",  "b < b",         "v == v",    "[v] == [v]",
+		"size(s)",
+		"s.charAt(0)",
+		"isQuantity(s)",
+		"s in self",
+		"[s, s].isSorted()",
+		"[s, s].max()",
+		"[s].sort()",
+		"b < b",
+		"v == v",
+		"[v] == [v]",
 		"u.getHost()",
+		"'%s'.format([[u]])",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

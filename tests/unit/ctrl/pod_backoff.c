@@ -66,7 +66,7 @@ static void lose_machine(struct world *w, const char *name)
 		  name);
 }
 
-TEST(pod_backoff, is_the_same_for_all_workloads)
+TEST(pod_backoff, doubles_for_all_workloads)
 {
 	static const char *const workloads[] = {
 		REPLICA_SET,
@@ -77,12 +77,13 @@ TEST(pod_backoff, is_the_same_for_all_workloads)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(workloads); i++) {
+		const bool is_daemon = strstr(workloads[i], "DaemonSet") != NULL;
 		struct world w;
 
 		start(&w, workloads[i]);
 		CHECK_INT(refuse_for(&w, 500), 2);
 		CHECK_INT(refuse_for(&w, 70 * 1000), 6); /* After 1, 3, 7, 15, 31 and 63 s. */
-		CHECK_INT(refuse_for(&w, 240 * 1000), 4);
+		CHECK_INT(refuse_for(&w, 240 * 1000), is_daemon ? 2 : 4);
 		CHECK(fake_client_count(&w.client, "pods") <= 4);
 		world_deinit(&w);
 	}

@@ -29,8 +29,8 @@
 #define ORDERED(error)                                                                             \
 	"objects: {acme: [{data: {status.json: '{\"names\": {\"h\": {\"used\": true, \"error\": "  \
 	"\"" error "\"}}}'}}], events: [{metadata: {namespace: shop}, type: Warning, reason: "     \
-		   "CertificateFailed, message: public, involvedObject: {uid: shopsite}}], "       \
-		   "httproutes: [{" META("shop", "site", "") "spec: {hostnames: [h]}}]}"
+	"CertificateFailed, message: public, involvedObject: {uid: shopsite}}], "                  \
+	"httproutes: [{" META("shop", "site", "") "spec: {hostnames: [h]}}]}"
 #define ROUTES "httproutes.gateway.networking.k8s.io "
 
 struct reader_case {

@@ -95,7 +95,7 @@ def apply_to_the_scale_of_a_custom_kind(d):
 @accept
 def apply_does_not_cut_numbers(d):
     """Kubernetes stores 2147483648 in a field of 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
-    return is_apply(d) and d.ours.status == 500 and any(value == 2**31 for _, value in trees.walk(d.request.body))
+    return is_apply(d) and d.ours.status == 500 and d.theirs.is_success and any(value == 2**31 for _, value in trees.walk(d.request.body))
 
 
 @accept
@@ -197,6 +197,8 @@ def apply_leaves_no_husk(d):
 @accept
 def unused_generate_name(d):
     """Beside a name it has no effect. The servers differ in the kinds and writes for which they check it all the same."""
+    if not d.before and not trees.get(d.request.body, "metadata", "name"):
+        return False
     return d.level == "acceptance" and any(only_refused_for(answer, r"^metadata\.generateName$") for answer in (d.ours, d.theirs))
 
 
@@ -233,7 +235,7 @@ def order_of_metrics(d):
     if d.request.method != "GET" or not only_at(d, r"^\.spec\.metrics\["):
         return False
     ours, theirs = (answer.content["spec"]["metrics"] for answer in (d.ours, d.theirs))
-    return all(ours.count(metric) == theirs.count(metric) for metric in ours)
+    return len(ours) == len(theirs) and all(ours.count(metric) == theirs.count(metric) for metric in ours)
 
 
 @accept
@@ -272,7 +274,8 @@ def resources_of_a_suspended_job(d):
     """They can be changed now."""
     if d.kind.name != "Job" or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.template$") or not d.before["spec"]["suspend"]:
         return False
-    return any(".resources" in path for path, _, _ in trees.differences(d.before["spec"], d.ours.content["spec"]))
+    changes = [path for path, _, _ in trees.differences(d.before["spec"], d.ours.content["spec"]) if "ontainers" in path]
+    return changes and all(".resources" in path for path in changes)
 
 
 @accept
