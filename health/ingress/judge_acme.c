@@ -87,11 +87,12 @@ static void judge_askers(struct judge *j, const char *resource)
 {
 	JUDGE_FOR(object, j, resource) {
 		const struct value *event = judge_event_about(j, object, NULL, "CertificateFailed");
+		const char *message = judge_text(j, event, "message");
 
 		if (event != NULL && (judge_list(j, "acme") == NULL || has_failed_host(j, object)))
 			JUDGE(j, CertificateNotIssued, WARNING, health_name_object(j->a, object),
 			      "the order of a certificate for one of its hosts has failed", ADVICE,
-			      judge_text(j, event, "message"), .instance = "order");
+			      message, message, .part = "order", .is_effect = true);
 	}
 }
 

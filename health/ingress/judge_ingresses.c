@@ -444,29 +444,46 @@ static void judge_gateway(struct judge *j, const struct value *gateway)
 static void report_route(struct judge *j, const struct value *route, const char *text,
 			 const char *detail)
 {
+	const char *resource = j->effort->cursor->list->resource;
+
+	/* Routes of different kinds may have one name. */
 	JUDGE(j, RouteRefused, WARNING, health_name_object(j->a, route), text,
 	      judge_describe(j,
 			     "correct its parentRefs, hostnames or backends, the Gateway's "
 			     "allowedRoutes, or add a ReferenceGrant",
-			     j->effort->cursor->list->resource, route),
-	      detail, detail);
+			     resource, route),
+	      detail, arena_printf(j->a, "%s %s", resource, detail));
+}
+
+/* Whether a Gateway of another namespace exists is nothing that the route's owner may learn. */
+static void judge_parents(struct judge *j, const struct value *route)
+{
+	const struct value *parents = value_path(route, "spec.parentRefs");
+	const char *ns = metadata_namespace(j->a, route);
+	bool has_foreign = false;
+
+	VALUE_FOR(parent, parents) {
+		const struct value *home = value_get(parent, "namespace");
+		const char *name = judge_text(j, parent, "name");
+
+		if (!value_is(value_get(parent, "kind"), "Gateway"))
+			continue;
+		if (!value_empty(home) && !value_is(home, ns))
+			has_foreign = true;
+		else if (judge_is_missing(j, "gateways", ns, name))
+			report_route(j, route,
+				     arena_printf(j->a, "the route's Gateway %s/%s does not exist",
+						  ns, name),
+				     "");
+	}
+	if (has_foreign && value_count(value_path(route, "status.parents")) < value_count(parents))
+		report_route(j, route, "a parent of the route has neither accepted nor refused it",
+			     "");
 }
 
 static void judge_route(struct judge *j, const struct value *route)
 {
-	VALUE_FOR(parent, value_path(route, "spec.parentRefs")) {
-		const char *ns = judge_text(j, parent, "namespace"),
-			   *name = judge_text(j, parent, "name");
-
-		if (ns[0] == '\0')
-			ns = metadata_namespace(j->a, route);
-		if (value_is(value_get(parent, "kind"), "Gateway") &&
-		    judge_is_missing(j, "gateways", ns, name))
-			report_route(j, route,
-				     arena_printf(j->a, "the route's Gateway %s/%s does not exist",
-						  ns, name),
-				     NULL);
-	}
+	judge_parents(j, route);
 	VALUE_FOR(parent, value_path(route, "status.parents")) {
 		const struct value *refusal = find_refusal(parent);
 

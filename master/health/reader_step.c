@@ -74,6 +74,8 @@ static struct finding reword(struct arena *a, struct finding f, enum reach reach
 		w.advice = "see its events, or ask an administrator to run 'tripod doctor'";
 		w.detail = f.cause = "";
 	}
+	if (f.check == CHECK_CertificateNotIssued) /* Its cause is a finding for administrators. */
+		f.is_effect = false;
 	f.text = w.text;
 	f.advice = w.advice;
 	f.detail = w.detail;

@@ -373,6 +373,13 @@ static const struct health_case services[] = {
 	{ OBJECTS("gateways: [], httproutes: [{" META(
 		  OLD) "spec: {parentRefs: [{kind: Gateway, name: g}]}}]"),
 	  "warning Gateway s/x", "s/g does not" },
+	{ OBJECTS("gateways: [], httproutes: [{" META(
+		  OLD) "spec: {parentRefs: [{kind: Gateway, namespace: t}]}}]"),
+	  "warning Gateway s/x", "neither accepted" },
+	{ OBJECTS("gateways: [], httproutes: [{" META(
+		  OLD) "spec: {parentRefs: [{kind: Gateway, namespace: t}]}, status: {parents: "
+		       "[{}]}}]"),
+	  "" },
 	{ OBJECTS("tcproutes: [{" META(
 		  OLD) "status: {parents: [{conditions: [{type: Accepted, status: 'False'}]}]}}]"),
 	  "warning Gateway s/x", "tcproutes" },

@@ -114,6 +114,7 @@ TEST(health, readers_learn_only_what_they_may_read)
 		{ volume, VIEW "persistentvolumeclaims ", "no recent backup" },
 		{ event, VIEW, "the warning PortInUse", "services", "web" },
 		{ ORDERED("private"), VIEW ROUTES, "public" },
+		{ ORDERED("private"), VIEW ROUTES, "\"effects\":[]" },
 		{ ORDERED(""), VIEW ROUTES, none },
 		{ tls, EDIT, "shop/tls does not exist" },
 		{ near_miss, EDIT, "the Service web does not exist" },
