@@ -3,6 +3,7 @@
 #include "agent/storage/disk/device.h"
 #include "agent/storage/disk/mount_adapter.h"
 #include "agent/storage/volume/volume_holder.h"
+#include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "tests/unit/agent/volume_run.h"
 #include "tests/unit/root.h"
