@@ -215,6 +215,8 @@ const struct value *judge_find_backend(const struct judge *j, const char *servic
 void judge_policies_of_exposed(struct judge *j, const struct value *service);
 /* ", since the workload web is scaled to zero", or "". (judge_services.c) */
 const char *judge_mention_scale(const struct judge *j, const struct value *service);
+/* By its own name, or by the wildcard that covers it. (judge_acme.c) */
+bool judge_is_host_blamed(const struct judge *j, const char *kind, const char *host);
 /* Mistakes in hosts and paths. (judge_routing.c) */
 void judge_routing(struct judge *j, const struct value *ingress);
 

@@ -55,10 +55,10 @@ static void judge_name(struct judge *j, const char *name, const struct value *re
 		      error, error);
 }
 
-static bool has_failed_order(const struct judge *j, const char *host)
+bool judge_is_host_blamed(const struct judge *j, const char *kind, const char *host)
 {
-	return judge_is_blamed(j, "order", host) ||
-	       judge_is_blamed(j, "order", arena_printf(j->a, "*%s", strchrnul(host, '.')));
+	return judge_is_blamed(j, kind, host) ||
+	       judge_is_blamed(j, kind, arena_printf(j->a, "*%s", strchrnul(host, '.')));
 }
 
 static bool has_failed_host(const struct judge *j, const struct value *object)
@@ -68,13 +68,13 @@ static bool has_failed_host(const struct judge *j, const struct value *object)
 	    value_empty(value_path(object, "spec.hostnames")))
 		return judge_is_blamed(j, "any", "order");
 	VALUE_FOR(host, value_path(object, "spec.hostnames"))
-		if (has_failed_order(j, value_cstr(j->a, host)))
+		if (judge_is_host_blamed(j, "order", value_cstr(j->a, host)))
 			return true;
 	VALUE_FOR(listener, value_path(object, "spec.listeners"))
-		if (has_failed_order(j, judge_text(j, listener, "hostname")))
+		if (judge_is_host_blamed(j, "order", judge_text(j, listener, "hostname")))
 			return true;
 	VALUE_FOR(rule, value_path(object, "spec.rules"))
-		if (has_failed_order(j, judge_text(j, rule, "host")))
+		if (judge_is_host_blamed(j, "order", judge_text(j, rule, "host")))
 			return true;
 	return false;
 }

@@ -230,8 +230,7 @@ static void judge_validity(struct judge *j, const struct value *ingress, const c
 /* An earlier judge blames each name whose certificate ACME provides or has ordered. */
 static bool is_name_of_acme(const struct judge *j, const char *host)
 {
-	return judge_is_blamed(j, "acme", host) ||
-	       judge_is_blamed(j, "acme", arena_printf(j->a, "*%s", strchrnul(host, '.')));
+	return judge_is_host_blamed(j, "acme", host);
 }
 
 static bool has_only_rules_of_acme(const struct judge *j, const struct value *ingress)
