@@ -454,7 +454,7 @@ static void report_route(struct judge *j, const struct value *route, const char 
 	      detail, arena_printf(j->a, "%s %s", resource, detail));
 }
 
-/* Whether a Gateway of another namespace exists is nothing that the route's owner may learn. */
+/* The route's owner must not learn whether a Gateway of another namespace exists. */
 static void judge_parents(struct judge *j, const struct value *route)
 {
 	const struct value *parents = value_path(route, "spec.parentRefs");

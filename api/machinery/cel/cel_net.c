@@ -232,7 +232,7 @@ static bool is_plain(char c, const char *signs)
 	return isalnum((uint8_t)c) || (c != '\0' && strchr(signs, c) != NULL);
 }
 
-/* As in Go, a path that is escaped correctly keeps its form, and any other is escaped anew. */
+/* As in Go, a path that is escaped correctly keeps its form, and any other is escaped again. */
 static struct cel_value escape_path(struct cel_run *run, struct bytes path)
 {
 	scoped_buf out = { 0 };
