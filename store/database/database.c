@@ -76,6 +76,7 @@ static const char *const sql_text[SQL_COUNT] = {
 		      "ORDER BY id LIMIT ?3",
 	[SQL_ROW_REMOVE_OLDER] = "DELETE FROM history WHERE key = ?1 AND id < ?2 RETURNING "
 				 "length(key) + length(value)",
+	[SQL_KEY_REMOVE] = "DELETE FROM history WHERE key = ?1",
 	[SQL_ROW_REMOVE] = "DELETE FROM history WHERE id = ?1",
 	/* A release with the earlier layout replaces the table, but leaves row 3. */
 	[SQL_TIMELINE_MARK] = "SELECT revision, conf FROM meta WHERE id = 3 AND (revision, "
@@ -256,6 +257,11 @@ struct err *sql_begin_write(struct sql *s)
 	return sql_run_id(s, SQL_HEADER_TOUCH);
 }
 
+struct err *sql_enlarge_cache(struct sql *s)
+{
+	return sql_exec(s, database_pace_busy.set_cache);
+}
+
 void sql_reserve_checksums(struct sql *s)
 {
 	int bytes = PAGE_CHECKSUM_BYTES;
@@ -433,6 +439,7 @@ static struct err *open_connection(struct database *db, struct machine *m,
 	TRY(database_redo_log(db->path, db->vfs));
 	TRY(open_with_checksums(db));
 	db->sql.vfs->is_only_writer = true;
+	TRY(sql_enlarge_cache(&db->sql));
 	TRY(database_check_structure(&db->sql));
 	TRY(set_pragmas(&db->sql));
 	sqlite3_wal_hook(db->sql.db, on_wal, db);

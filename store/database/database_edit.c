@@ -39,6 +39,7 @@ static struct err *open_database(struct database_edit *db, const char *path, int
 
 	TRY(sql_open(path, NULL, flags, &db->sql));
 	TRY(database_meta_read(&db->sql, &db->meta, &swept_id, &swept_revision));
+	TRY(sql_enlarge_cache(&db->sql));
 	db->sql.vault = db->vault.pki != NULL ? &db->vault : NULL;
 	TRY(database_keys_read(&db->sql, false, &db->keys));
 	if (db->meta.conf != NULL)

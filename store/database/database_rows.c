@@ -258,8 +258,9 @@ static struct err *begin_writing(struct database_rows *r, const char *dir)
 	TRY(create_empty(dir));
 	r->meta = (struct database_meta){ .revision = MACHINE_FIRST_REVISION, .next_id = 1 };
 	TRY(sql_open(path, NULL, SQLITE_OPEN_READWRITE, &r->sql));
+	TRY(sql_enlarge_cache(&r->sql));
 	return sql_exec(&r->sql, "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;"
-				 " PRAGMA cache_size = -2048; PRAGMA temp_store = MEMORY; BEGIN");
+				 " PRAGMA temp_store = MEMORY; BEGIN");
 }
 
 struct err *database_rows_create(const char *dir, struct database_rows **ret)
@@ -276,9 +277,8 @@ struct err *database_rows_put(struct database_rows *r, const struct database_row
 	if (row->key.len == 0 || row->revision < r->meta.revision)
 		return err_new(ERR_CORRUPT, "a row has no key or is out of order");
 	r->meta.revision = row->revision;
-	TRY(sql_get(&r->sql, SQL_ROW_REMOVE_OLDER, &stmt));
+	TRY(sql_get(&r->sql, SQL_KEY_REMOVE, &stmt));
 	sql_bind_bytes(stmt, 1, row->key);
-	sqlite3_bind_int64(stmt, 2, (int64_t)r->meta.next_id);
 	TRY(sql_run(&r->sql, stmt));
 	if (row->version == 0)
 		return NULL;

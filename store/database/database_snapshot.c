@@ -140,7 +140,7 @@ struct err *database_begin_cluster(const char *path, struct blob *conf, struct d
 	TRY(sql_open(path, NULL, SQLITE_OPEN_READWRITE, &db));
 	e = sql_exec(&db, "PRAGMA locking_mode = EXCLUSIVE");
 	if (e == NULL)
-		e = copy_check(&db, ret);
+		e = sql_enlarge_cache(&db) ?: copy_check(&db, ret);
 	if (e == NULL) {
 		blob_unref(ret->conf);
 		ret->conf = conf;
@@ -248,6 +248,8 @@ static struct err *install_copy(struct database *db, struct sql *from, struct da
 	TRY(sql_exec(from, "PRAGMA locking_mode = EXCLUSIVE"));
 	if (in->machine->without_keys) /* The check reads every page. */
 		TRY(sql_exec(from, "PRAGMA cache_size = -256"));
+	else
+		TRY(sql_enlarge_cache(from));
 	TRY(copy_check(from, &meta));
 	blob_unref(meta.conf);
 	TRY(database_load(from, in->machine, &in->meta, &swept_id, &swept_revision));

@@ -141,6 +141,7 @@ enum sql_id {
 	SQL_KEYS_OPEN,
 	SQL_SWEEP,
 	SQL_ROW_REMOVE_OLDER,
+	SQL_KEY_REMOVE,
 	SQL_ROW_REMOVE,
 	SQL_TIMELINE_MARK,
 	SQL_TIMELINE_MARK_SET,
@@ -252,6 +253,11 @@ struct err *sql_exec(struct sql *s, const char *text) MUST_CHECK;
 struct err *sql_read_number(struct sql *s, const char *text, int64_t *ret) MUST_CHECK;
 /* Begins a transaction that changes page 1, as checked_vfs.c needs it. */
 struct err *sql_begin_write(struct sql *s) MUST_CHECK;
+/*
+ * For work that looks up the key of every row. The index is in another order than the rows, so with
+ * the usual cache each lookup would read and verify a page.
+ */
+struct err *sql_enlarge_cache(struct sql *s) MUST_CHECK;
 /* Takes effect when the database is created, or by sql_vacuum. */
 void sql_reserve_checksums(struct sql *s);
 /* Rebuilds the file, which needs twice its used bytes of free space. */
