@@ -12,6 +12,8 @@ agent_network_libnetwork_a_SOURCES += \
 	edge/dns/dns_cache.h \
 	edge/dns/dns_forward.c \
 	edge/dns/dns_forward.h \
+	edge/dns/dns_nodes.c \
+	edge/dns/dns_nodes.h \
 	edge/dns/dns_queue.c \
 	edge/dns/dns_queue.h \
 	edge/dns/dns_records.c \

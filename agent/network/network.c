@@ -379,6 +379,8 @@ static void on_synced(struct watch *w)
 		services_sweep_slices(&n->services);
 		break;
 	default:
+		if (n->dns != NULL)
+			dns_feed_sweep_nodes(n->dns);
 		node_rows_sweep(&n->nodes);
 		break;
 	}
@@ -397,6 +399,13 @@ static void on_reset(struct watch *w)
 		node_rows_mark(&w->network->nodes);
 }
 
+static void note_node_change(struct network *n, const char *name)
+{
+	if (n->dns != NULL)
+		dns_feed_note_node(n->dns, name);
+	loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
+}
+
 static void on_put(struct watch *w, const struct client_event *event)
 {
 	struct network *n = w->network;
@@ -410,7 +419,7 @@ static void on_put(struct watch *w, const struct client_event *event)
 	else if (w->kind == KIND_SLICES)
 		rules_measure(n->rules, services_put_slice(&n->services, &object) * 1000);
 	else if (node_rows_put(&n->nodes, &object))
-		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
+		note_node_change(n, event->name);
 }
 
 static void on_delete(struct watch *w, const struct client_event *event)
@@ -424,7 +433,7 @@ static void on_delete(struct watch *w, const struct client_event *event)
 	else if (w->kind == KIND_SLICES)
 		services_remove_slice(&n->services, BYTES_STR(key));
 	else if (node_rows_remove(&n->nodes, BYTES_STR(event->name)))
-		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
+		note_node_change(n, event->name);
 }
 
 static void on_event(struct client_watch *watch, const struct client_event *event)
@@ -584,6 +593,7 @@ static void open_edge(struct network *n)
 			.client = c->client,
 			.events = n->events,
 			.services = &n->services,
+			.nodes = &n->nodes,
 			.dir = c->dir,
 			.domain = c->keys->cluster_domain,
 			.address = c->keys->cluster_dns,

@@ -9,6 +9,7 @@
 #ifndef EDGE_DNS_DNS_H
 #define EDGE_DNS_DNS_H
 
+#include "edge/dns/dns_nodes.h"
 #include "edge/services/services.h"
 #include "api/machinery/tripod/dns_settings.h"
 
@@ -23,6 +24,8 @@ struct dns_config {
 	const char *domain; /* "cluster.local": lower case, without the final dot. */
 	struct ip server;   /* This server's address, for ns.dns.<domain>. len 0: unknown. */
 	const struct dns_settings *settings; /* NULL = none. */
+	const struct dns_nodes *nodes;       /* NULL = none. */
+	bool upstream_has_failed; /* For this query. Only then is the name of a node answered. */
 };
 
 /* IANA's DNS parameters. */
@@ -61,7 +64,8 @@ struct dns_result {
 	 * for its target and append the answers. */
 	bool elsewhere;
 	const char *rewritten; /* Resolved in place of the queried name; NULL = none. */
-	bool own_entry;        /* From `hosts`, which belongs to no zone. */
+	bool own_entry;        /* Of `hosts` or a node, which belong to no zone. */
+	bool names_node;       /* With `elsewhere`: see dns_fall_back. */
 	enum dns_rcode rcode;
 	struct dns_record *answers, *additional; /* In the arena. */
 	size_t answer_count, additional_count;
@@ -85,12 +89,19 @@ struct dns_reply {
 	/* The upstream answer completes a CNAME and must be passed to dns_continue. NULL: it does not. */
 	const char *cname; /* In the arena. */
 	bool rewritten;    /* It is for another name, and must be passed to dns_continue too. */
+	bool names_node;   /* It must be passed to dns_fall_back first. */
 	const struct dns_servers *servers; /* Of the settings; NULL: those of the node. */
 };
 /* Appends to the buffers of `reply`. Accepts arbitrary bytes. tcp: the answer may have the
  * maximum size of a message. */
 void dns_answer(const struct dns_config *config, struct bytes query, bool tcp, uint32_t rotate,
 		struct arena *a, struct dns_reply *reply);
+/*
+ * Answers with the addresses of a node, if the upstream answer is an error or missing. Otherwise it returns
+ * false and appends nothing.
+ */
+bool dns_fall_back(const struct dns_config *config, struct bytes query, struct bytes upstream,
+		   bool tcp, struct buf *out);
 /* Builds the answer to `query` from the upstream answer to reply.upstream_query. Without a `cname`, the records of that question get the name in `query`. */
 void dns_continue(struct bytes query, const char *cname, struct bytes upstream, bool tcp,
 		  struct buf *out);

@@ -12,7 +12,8 @@
  * Unknown names in the domain are NXDOMAIN. Existing names without a record of the queried type are
  * NOERROR with an empty answer. All other names are forwarded.
  *
- * The settings come first, in the order of CoreDNS' plugins: one rewrite, then the own entries.
+ * The settings come first, in the order of CoreDNS' plugins: one rewrite, then the own entries. The names
+ * of nodes come last, after the upstream servers.
  */
 #include <stdio.h>
 #include <strings.h>
@@ -500,6 +501,22 @@ static bool apply_settings(struct query *q, const char **name)
 	return q->out->own_entry;
 }
 
+/* Returns whether the result is complete. */
+static bool resolve_node(struct query *q, const char *name)
+{
+	const struct dns_node *node = dns_nodes_find(q->config->nodes, name);
+
+	q->out->names_node = node != NULL;
+	if (node == NULL || !q->config->upstream_has_failed)
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(node->addresses); i++) {
+		if (node->addresses[i].len != 0)
+			add_address(q, &node->addresses[i]);
+	}
+	q->out->own_entry = true;
+	return true;
+}
+
 /* ---- entry points ---- */
 
 /* Splits the part before the domain into labels, last label first. Returns false if the name is
@@ -538,7 +555,7 @@ static void resolve_name(const struct dns_config *config, const char *name, enum
 	if (apply_settings(&q, &name))
 		return;
 	if (!split_name(&q, name)) {
-		ret->elsewhere = !resolve_reverse(&q, name);
+		ret->elsewhere = !resolve_reverse(&q, name) && !resolve_node(&q, name);
 		return;
 	}
 	/* Without data about the cluster, NXDOMAIN could be wrong. SERVFAIL makes clients retry. */
@@ -563,6 +580,7 @@ static void resolve_name(const struct dns_config *config, const char *name, enum
 	resolve_name(config, last->target, type, turn, a, &rest, depth + 1);
 	if (rest.elsewhere) {
 		ret->elsewhere = true;
+		ret->names_node = rest.names_node;
 		if (rest.answer_count > 0)
 			ret->answers[0].target = rest.answers[0].target;
 		else if (rest.rewritten != NULL)

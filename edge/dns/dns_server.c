@@ -50,7 +50,7 @@ struct query {
 	struct sockaddr_storage address;
 	socklen_t address_len;
 	char *cname;
-	bool rewritten;
+	bool rewritten, names_node;
 	uint64_t received_us;
 	size_t len;
 	uint8_t message[];
@@ -152,18 +152,27 @@ static void close_client(struct tcp_client *c)
 	conn_close(c->conn);
 }
 
+static void complete_answer(const struct query *q, struct bytes upstream, struct buf *out)
+{
+	const struct bytes message = BYTES(q->message, q->len);
+	const bool tcp = q->client != NULL;
+
+	if (q->names_node && dns_fall_back(&q->server->tables.config, message, upstream, tcp, out))
+		return;
+	if (upstream.len == 0)
+		dns_fail(message, DNS_SERVFAIL, out);
+	else if (q->cname != NULL || q->rewritten)
+		dns_continue(message, q->cname, upstream, tcp, out);
+	else
+		dns_pass_on(message, upstream, tcp, out);
+}
+
 static void on_forwarded(struct dns_forward_query *forwarded, struct bytes answer)
 {
 	struct query *q = container_of(forwarded, struct query, forwarded);
-	const struct bytes message = BYTES(q->message, q->len);
 	scoped_buf out = { 0 };
 
-	if (answer.len == 0)
-		dns_fail(message, DNS_SERVFAIL, &out);
-	else if (q->cname != NULL || q->rewritten)
-		dns_continue(message, q->cname, answer, q->client != NULL, &out);
-	else
-		dns_pass_on(message, answer, q->client != NULL, &out);
+	complete_answer(q, answer, &out);
 	send_answer(q, buf_bytes(&out));
 	free_query(q);
 }
@@ -173,6 +182,7 @@ static void forward_query(struct query *q, const struct dns_reply *reply)
 	if (reply->cname != NULL)
 		q->cname = mem_strdup(reply->cname);
 	q->rewritten = reply->rewritten;
+	q->names_node = reply->names_node;
 	q->forwarded = (struct dns_forward_query){ .query = buf_bytes(&reply->upstream_query),
 						   .servers = reply->servers,
 						   .from = get_flow(&q->from),

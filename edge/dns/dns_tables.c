@@ -30,6 +30,7 @@ void dns_tables_init(struct dns_tables *t)
 {
 	*t = (struct dns_tables){ .services = make_services() };
 	t->config.services = t->services;
+	t->config.nodes = &t->node_names;
 }
 
 void dns_tables_deinit(struct dns_tables *t)
@@ -37,6 +38,7 @@ void dns_tables_deinit(struct dns_tables *t)
 	free_services(t->services);
 	free_services(t->next);
 	dns_settings_free(t->settings);
+	dns_nodes_deinit(&t->node_names);
 	free(t->nodes.items);
 	map_deinit(&t->pods);
 	arena_deinit(&t->arena);
@@ -144,6 +146,9 @@ struct err *dns_tables_apply(struct dns_tables *t, const struct edge_message *m)
 		return set_settings(t, m->text);
 	case EDGE_DNS_NODES:
 		set_clients(&t->nodes, m);
+		return NULL;
+	case EDGE_DNS_NODE_NAME:
+		dns_nodes_set(&t->node_names, m->node.name, m->node.addresses);
 		return NULL;
 	case EDGE_DNS_PODS:
 		set_pods(t, m);

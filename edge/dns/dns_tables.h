@@ -19,6 +19,7 @@ struct dns_tables {
 	struct services *services;
 	struct services *next; /* Between EDGE_DNS_BEGIN and _END; else NULL. */
 	struct dns_settings *settings;
+	struct dns_nodes node_names;
 	struct dns_clients {
 		struct cidr *items;
 		size_t count;
@@ -28,7 +29,7 @@ struct dns_tables {
 };
 void dns_tables_init(struct dns_tables *t);
 void dns_tables_deinit(struct dns_tables *t);
-/* Takes EDGE_DNS_ZONE up to EDGE_DNS_PODS. */
+/* Takes EDGE_DNS_ZONE up to EDGE_DNS_PODS, and EDGE_DNS_NODE_NAME. */
 struct err *dns_tables_apply(struct dns_tables *t, const struct edge_message *m) MUST_CHECK;
 /*
  * True for pods, nodes and local processes. For others that can route to it, the node would be an open

@@ -318,6 +318,7 @@ static void answer_question(const struct dns_config *config, const ldns_pkt *que
 	}
 	reply->outcome = DNS_FORWARD;
 	reply->cname = r.answer_count > 0 ? r.answers[r.answer_count - 1].target : NULL;
+	reply->names_node = r.names_node;
 	reply->rewritten = r.rewritten != NULL;
 	other = reply->cname != NULL ? reply->cname : r.rewritten;
 	reply->servers = dns_settings_find_servers(config->settings, other != NULL ? other : name);
@@ -369,6 +370,24 @@ void dns_answer(const struct dns_config *config, struct bytes query, bool tcp, u
 	else
 		answer_question(config, p, query, tcp, rotate, a, reply);
 	ldns_pkt_free(p);
+}
+
+bool dns_fall_back(const struct dns_config *config, struct bytes query, struct bytes upstream,
+		   bool tcp, struct buf *out)
+{
+	struct dns_config again = *config;
+	struct dns_reply reply = { 0 };
+	scoped_arena a = { 0 };
+
+	/* Not only NXDOMAIN: some resolvers refuse a single label, or fail. */
+	if (upstream.len >= DNS_HEADER_BYTES && LDNS_RCODE_WIRE(upstream.data) == DNS_NOERROR)
+		return false;
+	again.upstream_has_failed = true;
+	dns_answer(&again, query, tcp, 0, &a, &reply);
+	buf_add(out, reply.out.data, reply.out.len);
+	buf_deinit(&reply.out);
+	buf_deinit(&reply.upstream_query);
+	return reply.outcome == DNS_ANSWERED;
 }
 
 /* Resolvers drop records whose name they have not asked for. */

@@ -34,6 +34,13 @@ static void describe_zone(struct fields *f, struct edge_message *m)
 	describe_ip(f, &m->zone.address);
 }
 
+static void describe_node(struct fields *f, struct edge_message *m)
+{
+	fields_text(f, &m->node.name);
+	for (size_t i = 0; i < ARRAY_SIZE(m->node.addresses); i++)
+		describe_ip(f, &m->node.addresses[i]);
+}
+
 static void describe_clients(struct fields *f, struct edge_message *m)
 {
 	FIELDS_ARRAY(f, m->clients.items, m->clients.count, SIZE_MAX);
@@ -271,6 +278,7 @@ static const struct format {
 	[EDGE_DNS_NO_SLICE] = { describe_text },
 	[EDGE_DNS_SETTINGS] = { describe_text },
 	[EDGE_DNS_NODES] = { describe_clients },
+	[EDGE_DNS_NODE_NAME] = { describe_node },
 	[EDGE_DNS_PODS] = { describe_pods },
 	[EDGE_DNS_UPSTREAMS] = { describe_upstreams },
 	[EDGE_DNS_UDP] = { .has_socket = true },

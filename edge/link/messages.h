@@ -93,6 +93,8 @@ enum edge_type {
 	EDGE_NO_AGENT,        /* The sender is a standby, and answers no questions. */
 	EDGE_HEALTH_FALLBACK, /* answer, for the time without an agent. Its id is the port. */
 
+	EDGE_DNS_NODE_NAME, /* node */
+
 	EDGE_TYPE_COUNT,
 };
 /* Sets of types. */
@@ -201,6 +203,10 @@ struct edge_message {
 			const char *domain;
 			struct ip address;
 		} zone;
+		struct {
+			const char *name;
+			struct ip addresses[2]; /* Both empty: the node is gone. */
+		} node;
 		struct {
 			struct cidr *items;
 			const char **namespaces; /* Of each item, for pods; else NULL. */

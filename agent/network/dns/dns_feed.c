@@ -119,6 +119,31 @@ void dns_feed_note(struct dns_feed *f, const struct client_event *event, bool is
 	send_change(f, BYTES_STR(key), is_slice);
 }
 
+/* row NULL: the node is gone. */
+static void send_node(struct dns_feed *f, const char *name, const struct node_row *row)
+{
+	struct edge_message m = { .type = EDGE_DNS_NODE_NAME, .node.name = name };
+
+	for (size_t i = 0; row != NULL && i < ARRAY_SIZE(row->addresses); i++) {
+		if (row->addresses[i][0] != '\0')
+			ip_parse(BYTES_STR(row->addresses[i]), &m.node.addresses[i]);
+	}
+	edge_process_send(f->config.edge, &m);
+}
+
+void dns_feed_note_node(struct dns_feed *f, const char *name)
+{
+	send_node(f, name, node_rows_get(f->config.nodes, name));
+}
+
+void dns_feed_sweep_nodes(struct dns_feed *f)
+{
+	MAP_FOR(const struct node_row, row, &f->config.nodes->rows) {
+		if (!row->seen)
+			send_node(f, row->name, NULL);
+	}
+}
+
 static void send_settings(void *data)
 {
 	struct dns_feed *f = data;
@@ -343,6 +368,8 @@ static void on_start(struct edge_part *part)
 	edge_process_send(f->config.edge, &f->upstreams);
 	edge_process_send(f->config.edge, &f->nodes);
 	send_pods(f);
+	MAP_FOR(const struct node_row, row, &f->config.nodes->rows)
+		send_node(f, row->name, row);
 	send_all_names(f);
 	send_sockets(f);
 }

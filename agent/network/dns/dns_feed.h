@@ -8,6 +8,7 @@
 
 #include "agent/edge/process.h"
 #include "agent/network/dns/dns_watch.h"
+#include "agent/network/node_rows.h"
 #include "edge/services/services.h"
 
 struct dns_feed;
@@ -20,6 +21,7 @@ struct dns_feed_config {
 	struct client *client;
 	struct events *events; /* NULL = none. */
 	const struct services *services;
+	const struct node_rows *nodes;
 	const char *dir;
 	const char *domain;
 	const char *address;           /* No interface needs to have it yet. */
@@ -31,6 +33,10 @@ struct dns_feed_config {
 struct dns_feed *dns_feed_open(const struct dns_feed_config *config);
 /* After config.services has taken this event of the watch of Services, or of EndpointSlices. */
 void dns_feed_note(struct dns_feed *f, const struct client_event *event, bool is_slice);
+/* After the row of this name in config.nodes was changed or removed. */
+void dns_feed_note_node(struct dns_feed *f, const char *name);
+/* Before node_rows_sweep. */
+void dns_feed_sweep_nodes(struct dns_feed *f);
 /* Who may ask: nodes with their ranges, and pods of this node. Both copy their arguments. */
 void dns_feed_set_nodes(struct dns_feed *f, const struct cidr *ranges, size_t count);
 /* count 0: the pod was removed. */

@@ -54,6 +54,56 @@ TEST(dns_tables, a_list_takes_effect_at_its_end_and_a_change_at_once)
 	dns_tables_deinit(&t);
 }
 
+static void set_node(struct dns_tables *t, const char *name, struct ip address)
+{
+	CHECK_OK(dns_tables_apply(t, &(struct edge_message){ .type = EDGE_DNS_NODE_NAME,
+							     .node = { name, { address } } }));
+}
+
+TEST(dns_tables, a_node_is_answered_only_if_upstream_does_not_know_its_name)
+{
+	static const char text[] = "id\1\0\0\1\0\0\0\0\0\0\3Box\0\0\1\0\1";
+	static const uint8_t errors[] = { DNS_NXDOMAIN, DNS_SERVFAIL, DNS_REFUSED };
+	const struct bytes query = BYTES(text, sizeof(text) - 1);
+	uint8_t header[DNS_HEADER_BYTES] = { 0 };
+	const struct bytes upstream = BYTES(header, sizeof(header));
+	scoped_buf out = { 0 };
+	struct dns_tables t;
+
+	open_tables(&t);
+	set_node(&t, "box", (struct ip){ 4, { 192, 0, 2, 1 } });
+	CHECK(!dns_fall_back(&t.config, query, upstream, false, &out) && out.len == 0);
+	CHECK(dns_fall_back(&t.config, query, BYTES(NULL, 0), false, &out));
+	for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
+		const struct ip address = { 4, { 192, 0, 2, errors[i] } };
+
+		set_node(&t, "box", address);
+		header[3] = errors[i];
+		CHECK(dns_fall_back(&t.config, query, upstream, false, &out));
+		CHECK(bytes_eq(BYTES(out.data + out.len - 4, 4), ip_bytes(&address)));
+	}
+	set_node(&t, "box", (struct ip){ 0 });
+	CHECK(!dns_fall_back(&t.config, query, upstream, false, &out));
+	dns_tables_deinit(&t);
+}
+
+TEST(dns_tables, a_node_cannot_take_other_names)
+{
+	static const char *const names[] = { "example.org.lan", "web.n", "localhost", "c" };
+	struct dns_result result;
+	scoped_arena a = { 0 };
+	struct dns_tables t;
+
+	open_tables(&t);
+	t.config.upstream_has_failed = true;
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		set_node(&t, names[i], (struct ip){ 4, { 192, 0, 2, 1 } });
+		dns_resolve(&t.config, names[i], DNS_A, 0, &a, &result);
+		CHECK_INT(result.answer_count, 0);
+	}
+	dns_tables_deinit(&t);
+}
+
 static void set_clients(struct dns_tables *t, enum edge_type type, const char *text)
 {
 	struct cidr range;
