@@ -138,6 +138,9 @@ cli_libcli_a_SOURCES = \
 	cli/migrate/migrant.h \
 	cli/migrate/migrant_adapt.c \
 	cli/migrate/migrant_rules.c \
+	cli/migrate/review.h \
+	cli/migrate/review_node.c \
+	cli/migrate/review_traffic.c \
 	cli/migrate/snapshot.c \
 	cli/migrate/snapshot.h \
 	cli/migrate/source.c \
@@ -215,6 +218,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/join_token.c \
 	tests/unit/cli/members.c \
 	tests/unit/cli/migrate.c \
+	tests/unit/cli/migrate_review.c \
 	tests/unit/cli/listing.c \
 	tests/unit/cli/preflight.c \
 	tests/unit/cli/restic_adapter.c \

@@ -8,6 +8,8 @@
  * The API cannot create an object with its uid, and controllers would act on each object as it
  * arrives. So the objects go into the database of the stopped master. However the command ends, the
  * master finds all of them or none.
+ *
+ * A dry run also works without a cluster, since none can be created on a machine that still runs the source.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,6 +38,8 @@
 struct import {
 	const char *kubeconfig, *context, *snapshot, *config_file, *config_dir;
 	bool dry_run, no_checksum;
+	bool has_target; /* Without one, `config` and `masters` are zeroed. */
+	const char *spool_dir;
 	struct arena *a;
 	struct exclusions exclusions;
 	struct config config;
@@ -130,7 +134,7 @@ static struct err *merge_source(struct import *im, enum merge_mode mode)
 		TRY(err_wrap(database_edit_begin(c->dir, c->cluster, c->pki, &g.target),
 			     "an import needs a stopped master"));
 		progress("writing %zu objects", im->imported);
-	} else {
+	} else if (im->has_target) {
 		TRY(inspect_target(im, &g.target));
 	}
 	findings_deinit(&im->findings);
@@ -200,7 +204,7 @@ static struct err *read_kine(struct import *im)
 {
 	close(im->source.fd);
 	im->source.fd = -1;
-	TRY(spool_create(&im->source, im->config.dir));
+	TRY(spool_create(&im->source, im->spool_dir));
 	return database_kine_each(im->snapshot, spool_row, &im->source);
 }
 
@@ -228,7 +232,7 @@ static struct err *read_source(struct import *im)
 	if (im->snapshot != NULL)
 		return err_wrap(read_snapshot(im), "%s", im->snapshot);
 	TRY(kubeconfig_load(im->a, im->kubeconfig, im->context, &k));
-	TRY(spool_create(&im->source, im->config.dir));
+	TRY(spool_create(&im->source, im->spool_dir));
 	progress("reading %s", k.server);
 	return source_read(&k, &im->exclusions, &im->source, &im->of_source);
 }
@@ -239,19 +243,35 @@ static struct err *import_cluster(struct import *im)
 {
 	scoped_buf report = { 0 };
 
-	TRY(check_target(im));
+	if (im->has_target)
+		TRY(check_target(im));
 	TRY(read_source(im));
 	TRY(merge_source(im, MERGE_REPORT));
 	if (!im->dry_run && !findings_block(&im->findings))
 		TRY(write_target(im));
 	findings_write(&im->findings, &report);
 	fputs(arena_text(im->a, buf_bytes(&report)), stdout);
+	if (!im->has_target)
+		puts("This machine has no master, so conflicts with a cluster's objects and "
+		     "addresses were not checked.");
 	fflush(stdout);
 	if (findings_block(&im->findings))
 		return err_new(ERR_CONFLICT, "nothing was imported: see 'Prevents the import'");
 	printf("%s %zu of %zu objects.\n", im->dry_run ? "Would import" : "Imported", im->imported,
 	       im->source.entries.count);
 	return NULL;
+}
+
+static struct err *open_target(struct import *im, const char *file)
+{
+	if (im->config_file == NULL && (geteuid() != 0 || access(file, F_OK) != 0))
+		return err_new(ERR_NOT_FOUND,
+			       "run this command as root on the first master, which has '%s', "
+			       "because it writes to that master's disk",
+			       file);
+	TRY(config_load_master(im->config_file ?: file, &im->config));
+	im->spool_dir = im->config.dir;
+	return masters_open_master(im->config_file ?: file, &im->masters);
 }
 
 static struct err *load_settings(struct import *im, char *patterns)
@@ -274,13 +294,12 @@ static struct err *load_settings(struct import *im, char *patterns)
 		ARENA_GROW_BY_COUNT(im->a, x->items, x->count);
 		x->items[x->count++] = (struct exclusion){ .pattern = p };
 	}
-	if (im->config_file == NULL && (geteuid() != 0 || access(file, F_OK) != 0))
-		return err_new(ERR_NOT_FOUND,
-			       "run this command as root on the first master, which has '%s', "
-			       "because it writes to that master's disk",
-			       file);
-	TRY(config_load_master(im->config_file ?: file, &im->config));
-	return masters_open_master(im->config_file ?: file, &im->masters);
+	im->has_target = !im->dry_run || im->config_file != NULL || im->config_dir != NULL ||
+			 access(file, F_OK) == 0 || errno != ENOENT;
+	if (im->has_target)
+		return open_target(im, file);
+	im->spool_dir = getenv("TMPDIR") ?: "/var/tmp";
+	return NULL;
 }
 
 struct err *run_import(struct call *call)

@@ -17,6 +17,7 @@
 #include "base/limits.h"
 #include "api/server/settings/table.h"
 #include "api/machinery/codec/json.h"
+#include "cli/migrate/review.h"
 #include "store/store.h"
 
 #define OWNER_DEPTH_MAX  8 /* Owners can form a cycle. */
@@ -188,6 +189,8 @@ static struct err *find_uid_here(struct merger *r, const char *key, const char *
 	struct metadata meta;
 	struct bytes stored;
 
+	if (r->g->target == NULL)
+		return NULL;
 	TRY(database_edit_get(r->g->target, key, &r->scratch, &stored));
 	if (stored.data == NULL)
 		return NULL;
@@ -223,6 +226,21 @@ static void note_addresses(struct merger *r, const struct value *node)
 	}
 }
 
+/* These objects stay behind, but show how the source was set up. */
+static void survey_source(struct merger *r, const struct migrant *m)
+{
+	if (migrant_is(m, "nodes")) {
+		note_addresses(r, &m->value);
+		review_node(m, r->g->findings);
+	}
+	if (r->g->target != NULL ||
+	    strcmp(m->name, "servicecidrs.networking.k8s.io/kubernetes") != 0)
+		return;
+	VALUE_FOR(range, value_path(&m->value, "spec.cidrs"))
+		findings_add(r->g->findings, FINDING_SERVICE_RANGE, m->name,
+			     value_cstr(m->a, range));
+}
+
 static struct err *decide_fate(struct merger *r, const struct spool_entry *entry,
 			       struct record *record)
 {
@@ -244,8 +262,7 @@ static struct err *decide_fate(struct merger *r, const struct spool_entry *entry
 	unreadable = migrant_decode(&m, buf_bytes(&r->stored));
 	if (unreadable == NULL) {
 		TRY(register_record(r, &m, entry->key, record));
-		if (migrant_is(&m, "nodes"))
-			note_addresses(r, &m.value);
+		survey_source(r, &m);
 		if (why == FINDING_NONE)
 			why = judge_content(r, &m, entry->key, record->uid_here);
 	}
@@ -380,6 +397,19 @@ static struct err *inherit_metadata(struct merger *r, struct migrant *m, const c
 	return NULL;
 }
 
+static struct err *fit_into_target(struct merger *r, struct migrant *m, const char *key,
+				   enum fate fate)
+{
+	if (fate == REPLACING)
+		TRY(inherit_metadata(r, m, key));
+	if (migrant_is(m, "services"))
+		return merge_service(r->g, m);
+	if (migrant_is(m, "configmaps") &&
+	    bytes_eq_str(metadata_name_bytes(&m->value), MERGE_ROOT_CA))
+		return replace_root_ca(r, m);
+	return NULL;
+}
+
 static struct err *write_object(struct merger *r, const struct spool_entry *entry,
 				const struct record *record)
 {
@@ -398,15 +428,11 @@ static struct err *write_object(struct merger *r, const struct spool_entry *entr
 	TRY(migrant_decode(&m, buf_bytes(&r->stored)));
 	repair_references(r, &m);
 	migrant_adapt(&m, g->findings);
-	if (record->fate == REPLACING)
-		TRY(inherit_metadata(r, &m, entry->key));
-	if (migrant_is(&m, "services")) {
+	review_traffic(&m, g->findings);
+	if (migrant_is(&m, "services"))
 		drop_node_addresses(r, &m);
-		TRY(merge_service(g, &m));
-	}
-	if (migrant_is(&m, "configmaps") &&
-	    bytes_eq_str(metadata_name_bytes(&m.value), MERGE_ROOT_CA))
-		TRY(replace_root_ca(r, &m));
+	if (g->target != NULL)
+		TRY(fit_into_target(r, &m, entry->key, record->fate));
 	migrant_encode(&m, &out);
 	if (out.len > (size_t)LIMIT_REQUEST_BYTES)
 		findings_add(g->findings, FINDING_TOO_LARGE, m.name,
@@ -423,7 +449,8 @@ static struct err *run_passes(struct merger *r)
 	scoped_free const struct spool_entry **entries = spool_sorted(g->source);
 	scoped_free struct record *records = mem_zalloc(count * sizeof(*records));
 
-	TRY(database_edit_each(g->target, survey_row, r));
+	if (g->target != NULL)
+		TRY(database_edit_each(g->target, survey_row, r));
 	for (size_t i = 0; i < count; i++) {
 		if (is_prerequisite(BYTES_STR(entries[i]->key)))
 			TRY(decide_fate(r, entries[i], &records[i]));

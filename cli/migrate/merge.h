@@ -17,7 +17,7 @@ enum merge_mode { MERGE_REPORT, MERGE_WRITE };
 
 struct merge {
 	const struct spool *source;
-	struct database_edit *target;
+	struct database_edit *target; /* NULL, for a report: there is no cluster yet. */
 	enum merge_mode mode;
 	const struct cluster_network *network;
 	bool keeps_network_plugin;

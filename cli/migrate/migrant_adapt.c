@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: changes to imported objects, and warnings about them; one function for a kind. */
+#include <fnmatch.h>
+
 #include "api/machinery/kubelet/sysctls.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -94,6 +96,37 @@ static void check_sysctls(struct migrant *m, struct findings *f, const struct va
 		findings_add(f, FINDING_SYSCTL, m->name, arena_text(m->a, buf_bytes(&names)));
 }
 
+static void check_images(struct migrant *m, struct findings *f, const struct value *containers)
+{
+	VALUE_FOR(container, containers) {
+		if (value_is(value_get(container, "imagePullPolicy"), "Never"))
+			findings_add(f, FINDING_LOCAL_IMAGE, m->name,
+				     value_get_cstr(m->a, container, "image"));
+	}
+}
+
+/* Such as the socket of a runtime, or the directory in which CSI drivers register with k0s' kubelet. */
+static void check_host_path(struct migrant *m, struct findings *f, const char *path)
+{
+	static const char *const patterns[] = {
+		"/run/containerd",
+		"/run/k[03]s",
+		"/var/run/containerd",
+		"/var/run/k[03]s",
+		"/etc/rancher",
+		"/var/lib/containerd",
+		"/var/lib/k0s",
+		"/var/lib/rancher/*/agent",
+		"/var/lib/rancher/*/data",
+		"/var/lib/rancher/*/server",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
+		if (fnmatch(patterns[i], path, FNM_PATHNAME | FNM_LEADING_DIR) == 0)
+			findings_add(f, FINDING_HOST_PATH, m->name, path);
+	}
+}
+
 static void check_pod_spec(struct migrant *m, struct findings *f, const struct value *spec)
 {
 	const struct value *owner = value_get(metadata_controller(&m->value), "apiVersion");
@@ -107,8 +140,12 @@ static void check_pod_spec(struct migrant *m, struct findings *f, const struct v
 	if (placement != NULL)
 		findings_add(f, FINDING_PLACEMENT, m->name, placement);
 	check_sysctls(m, f, spec);
-	VALUE_FOR(volume, volumes)
+	check_images(m, f, value_get(spec, "initContainers"));
+	check_images(m, f, value_get(spec, "containers"));
+	VALUE_FOR(volume, volumes) {
 		check_volume_type(m, f, volume);
+		check_host_path(m, f, value_cstr(m->a, value_path(volume, "hostPath.path")));
+	}
 }
 
 /* A binding leaves no managed field. So a pod with one was made for its node, and for no other. */
@@ -297,18 +334,17 @@ static void check_role(struct migrant *m, struct findings *f)
 		findings_add(f, FINDING_FIXED_ROLE, m->name, NULL);
 }
 
-static void check_config_map(struct migrant *m, struct findings *f)
-{
-	if (strcmp(m->path, "kube-system/coredns-custom") == 0 &&
-	    !value_empty(value_get(&m->value, "data")))
-		findings_add(f, FINDING_COREFILE, m->name, NULL);
-}
-
 /* Their controllers are part of the k3s server. A finalizer would block the deletion of a namespace. */
 static void adapt_k3s(struct migrant *m, struct findings *f)
 {
 	migrant_drop_finalizers(m, "wrangler.cattle.io/");
 	findings_add(f, FINDING_K3S, m->name, NULL);
+}
+
+static void adapt_k0s_chart(struct migrant *m, struct findings *f)
+{
+	migrant_drop_finalizers(m, "helm.k0sproject.io/");
+	findings_add(f, FINDING_K0S, m->name, NULL);
 }
 
 /* k3s runs every chart as cluster-admin. */
@@ -376,7 +412,6 @@ static const struct {
 	{ "storageclasses.storage.k8s.io", check_storage_class },
 	{ "volumesnapshotcontents.snapshot.storage.k8s.io", adapt_snapshot_content },
 	{ "volumegroupsnapshotcontents.groupsnapshot.storage.k8s.io", adapt_snapshot_content },
-	{ "configmaps", check_config_map },
 	{ "secrets", adapt_secret },
 	{ "services", adapt_service },
 	{ "ingresses.networking.k8s.io", adapt_ingress },
@@ -389,6 +424,7 @@ static const struct {
 	{ "clusterrolebindings.rbac.authorization.k8s.io", check_role },
 	{ "helmcharts.helm.cattle.io", adapt_chart },
 	{ "helmchartconfigs.helm.cattle.io", adapt_chart_config },
+	{ "charts.helm.k0sproject.io", adapt_k0s_chart },
 	{ "addons.k3s.cattle.io", adapt_k3s },
 	{ "etcdsnapshotfiles.k3s.cattle.io", adapt_k3s },
 };

@@ -47,13 +47,15 @@ void guards_warn(struct guards *g, const char *format, ...)
 	va_start(args, format);
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	gateway_warn(g->r, g->owner, g->kind,
-		     (struct fault){ "MiddlewarePartIgnored", name_middleware(g, text) });
+	g->warning = name_middleware(g, text);
+	if (g->r != NULL)
+		gateway_warn(g->r, g->owner, g->kind,
+			     (struct fault){ "MiddlewarePartIgnored", g->warning });
 }
 
 bool guards_spend(struct guards *g, size_t cost)
 {
-	if (g->fault.reason == NULL && !gateway_spend(g->r, cost))
+	if (g->fault.reason == NULL && g->r != NULL && !gateway_spend(g->r, cost))
 		guards_refuse(g, "%s", gateway_check_budget(g->r));
 	return g->fault.reason == NULL;
 }
@@ -118,7 +120,7 @@ static void read_chain(struct guards *g, const struct value *v)
 			return;
 		if (strchr(name, '@') != NULL)
 			guards_add_reference(g, name);
-		else
+		else if (g->r != NULL)
 			guards_add_middleware(g, ns[0] != '\0' ? ns : g->middleware->ns, name);
 	}
 }
@@ -158,6 +160,23 @@ static void read_type(struct guards *g, const struct member *m)
 		return;
 	}
 	guards_refuse(g, "%.64s is not supported", name);
+}
+
+static void read_spec(struct guards *g, const struct value *spec)
+{
+	if (value_member_count(spec) != 1)
+		guards_refuse(g, "its spec must have exactly one field");
+	else
+		read_type(g, value_member_at(spec, 0));
+}
+
+struct guards_verdict guards_judge_spec(struct arena *a, const struct value *spec)
+{
+	struct guards g = { .a = a };
+
+	read_spec(&g, spec);
+	buf_deinit(&g.steps);
+	return (struct guards_verdict){ g.fault.message, g.warning };
 }
 
 /* Another team would get such a header, which may be a token, at its own pods. */
@@ -208,10 +227,8 @@ static void read_middleware(struct guards *g, const struct cache_row *row)
 	else if (!may_use(g, object))
 		guards_refuse(g, "its annotation " MIDDLEWARE_NAMESPACES " does not name %s",
 			      g->owner->ns);
-	else if (value_member_count(spec) != 1)
-		guards_refuse(g, "its spec must have exactly one field");
 	else
-		read_type(g, value_member_at(spec, 0));
+		read_spec(g, spec);
 	g->middleware = chain;
 }
 
@@ -290,17 +307,24 @@ static const struct cache_row *choose_namesake(const struct namesake *first, con
 	return own;
 }
 
+bool guards_is_reference(const char *text)
+{
+	return strcmp(text + strcspn(text, "@"), PROVIDER) == 0;
+}
+
 void guards_add_reference(struct guards *g, const char *reference)
 {
 	const size_t len = strcspn(reference, "@");
 	const struct namesake *found;
 	const struct cache_row *row;
 
-	if (strcmp(reference + len, PROVIDER) != 0) {
+	if (!guards_is_reference(reference)) {
 		guards_refuse(g, "\"%.320s\" must have the form NAMESPACE-NAME" PROVIDER,
 			      reference);
 		return;
 	}
+	if (g->r == NULL)
+		return;
 	if (g->r->middlewares.count == 0)
 		index_middlewares(g->r);
 	found = map_get(&g->r->middlewares, BYTES(reference, len));

@@ -33,7 +33,7 @@
 
 /* The caller sets the first four members. */
 struct guards {
-	struct gateway_run *r;
+	struct gateway_run *r; /* NULL in guards_judge_spec, which has no rows either. */
 	struct arena *a;
 	const struct cache_row *owner; /* The Ingress or route. */
 	enum controller_kind kind;
@@ -41,7 +41,8 @@ struct guards {
 	struct buf steps;
 	size_t middleware_count, rate_count, server_count;
 	bool has_allow_list;
-	struct fault fault; /* With one, all requests must be refused. */
+	const char *warning; /* The last one. */
+	struct fault fault;  /* With one, all requests must be refused. */
 };
 
 /* ---- guards.c ---- */
@@ -51,6 +52,15 @@ void guards_add_middleware(struct guards *g, const char *ns, const char *name);
 void guards_add_reference(struct guards *g, const char *reference);
 /* Must be called last. Returns the steps, in the arena; NULL: there is a fault. */
 const char *guards_finish(struct guards *g);
+
+/* Whether the text has the form that guards_add_reference needs. */
+bool guards_is_reference(const char *text);
+/* Texts in the arena; NULL = none. */
+struct guards_verdict {
+	const char *fault, *warning;
+};
+/* What the spec of a Middleware shows by itself, without the objects that it names. */
+struct guards_verdict guards_judge_spec(struct arena *a, const struct value *spec);
 
 void guards_add_step(struct guards *g, const char *name, const char *first, const char *second);
 /* A parameter of the next step that takes any. Adds nothing for "". */

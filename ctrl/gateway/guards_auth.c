@@ -101,7 +101,7 @@ void guards_read_basic_auth(struct guards *g, const struct value *v)
 		   *realm = guards_read_text(g, value_get(v, "realm"));
 	const struct users *users;
 
-	if (!guards_check_fields(g, v, fields))
+	if (!guards_check_fields(g, v, fields) || g->r == NULL)
 		return;
 	users = find_users(g->r, g->middleware->ns, secret);
 	if (users->copy == NULL) {
@@ -138,7 +138,7 @@ static const char *resolve_short_name(struct guards *g, struct bytes host)
 	const char *name = strsep(&rest, "."), *ns = strsep(&rest, "."), *address;
 	struct ip ip;
 
-	if (ip_parse(host, &ip) || (rest != NULL && strcmp(rest, "svc") != 0))
+	if (g->r == NULL || ip_parse(host, &ip) || (rest != NULL && strcmp(rest, "svc") != 0))
 		return arena_text(g->a, host);
 	address = find_cluster_ip(g, ns ?: g->middleware->ns, name);
 	if (address == NULL && (ns == NULL || rest != NULL))
