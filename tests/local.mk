@@ -266,6 +266,11 @@ bench-idle: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-idle --build $(abs_top_builddir) $(BENCH_IDLE_FLAGS)
 .PHONY: bench-idle
 
+# Three machines beside three of k0s (docs/reference/benchmarks.md), as root.
+bench-rival: tripod tripod-pause
+	$(top_srcdir)/tests/bench/bench-rival --build $(abs_top_builddir) $(BENCH_RIVAL_FLAGS)
+.PHONY: bench-rival
+
 # The memory of a witness, and writes with a distant one (docs/internals/tests/measurements.md), as root.
 bench-witness: tripod tests/bench/etcdload
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-witness
