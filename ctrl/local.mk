@@ -161,6 +161,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/gateway/guards_clients.c \
 	ctrl/gateway/guards_fields.c \
 	ctrl/gateway/guards_headers.c \
+	ctrl/gateway/guards_verdict.h \
 	ctrl/gateway/ingresses.c \
 	ctrl/gateway/listeners.c \
 	ctrl/gateway/parents.c \

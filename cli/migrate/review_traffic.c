@@ -5,7 +5,7 @@
  */
 #include "api/machinery/tripod/ingress_service.h"
 #include "cli/migrate/review.h"
-#include "ctrl/gateway/guards.h"
+#include "ctrl/gateway/guards_verdict.h"
 
 #define BLANKS " \t\r"
 
@@ -92,7 +92,7 @@ static bool is_of_traefik(const struct migrant *m)
 {
 	const char *group = m->resource + strcspn(m->resource, ".");
 
-	return strcmp(group, "." TRAEFIK_GROUP) == 0 || strcmp(group, ".traefik.containo.us") == 0;
+	return strcmp(group, ".traefik.io") == 0 || strcmp(group, ".traefik.containo.us") == 0;
 }
 
 /* ---- DNS ---- */
@@ -145,7 +145,7 @@ void review_traffic(const struct migrant *m, struct findings *f)
 		review_config_map(m, f);
 	else if (migrant_is(m, "deployments.apps") || migrant_is(m, "daemonsets.apps"))
 		review_entry_points(m, f);
-	else if (migrant_is(m, "middlewares." TRAEFIK_GROUP))
+	else if (migrant_is(m, "middlewares.traefik.io"))
 		review_middleware(m, f);
 	else if (is_of_traefik(m))
 		findings_add(f, FINDING_TRAEFIK_ONLY, m->name, NULL);

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "api/machinery/tripod/ingress_class.h"
+#include "ctrl/gateway/guards_verdict.h"
 
 #define PROVIDER             "@kubernetescrd"
 #define MESSAGE_BYTES        512

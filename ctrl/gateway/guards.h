@@ -53,15 +53,6 @@ void guards_add_reference(struct guards *g, const char *reference);
 /* Must be called last. Returns the steps, in the arena; NULL: there is a fault. */
 const char *guards_finish(struct guards *g);
 
-/* Whether the text has the form that guards_add_reference needs. */
-bool guards_is_reference(const char *text);
-/* Texts in the arena; NULL = none. */
-struct guards_verdict {
-	const char *fault, *warning;
-};
-/* What the spec of a Middleware shows by itself, without the objects that it names. */
-struct guards_verdict guards_judge_spec(struct arena *a, const struct value *spec);
-
 void guards_add_step(struct guards *g, const char *name, const char *first, const char *second);
 /* A parameter of the next step that takes any. Adds nothing for "". */
 void guards_add_parameter(struct guards *g, const char *name, const char *value);

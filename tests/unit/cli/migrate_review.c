@@ -42,7 +42,8 @@ static void review(const struct sample *s, const char *metadata, const char *res
 /* All that follows the first name below the finding, and so further lines too. */
 static void check_detail(enum finding what, const char *want)
 {
-	scoped_free char *lines = mem_text(bytes_trim(buf_bytes(&found.lines[what]), "\n"));
+	scoped_arena a = { 0 };
+	const char *lines = arena_text(&a, bytes_trim(buf_bytes(&found.lines[what]), "\n"));
 	const char *colon = strstr(lines, ": ");
 
 	CHECK_STR(colon != NULL ? colon + 2 : lines, want);
