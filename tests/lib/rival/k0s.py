@@ -68,7 +68,6 @@ class K0s(Distribution):
         return {"apiVersion": "k0s.k0sproject.io/v1beta1", "kind": "ClusterConfig", "metadata": {"name": "k0s"}, "spec": {
             "api": {"address": machine.address, "extraArgs": self.api_flags},
             "controllerManager": {"extraArgs": self.controller_flags},
-            "workerProfiles": [{"name": "default", "values": self.kubelet_settings}],
             "storage": {"type": "etcd", "etcd": {"peerAddress": machine.address}},
             "network": {"provider": "custom"},
             "images": {name: {"image": f"{REGISTRY}/{name}", "version": "1"} for name in ("kubeproxy", "coredns", "pause")},
@@ -89,8 +88,14 @@ class K0s(Distribution):
         routes = [f"route replace {pod_range(other)} via {other.address}\n" for other in self.machines if other is not machine]
         machine.run("ip", "-batch", "-", stdin="".join(routes))
         machine.write("/etc/k0s/k0s.yaml", json.dumps(self.describe_cluster(machine)))
-        token = ["--token-file", TOKEN] if machine.path(TOKEN).exists() else []
-        machine.supervise("k0s", "k0s", "controller", "--enable-worker", "--no-taints", "--disable-components", ",".join(LEFT_OUT), *token)
+        options = ["--enable-worker", "--no-taints", "--disable-components", ",".join(LEFT_OUT)]
+        if machine.path(TOKEN).exists():
+            options.append(f"--token-file={TOKEN}")
+        if self.kubelet_settings:  # A worker profile could reach the API only after the worker has read it.
+            kind = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
+            machine.write("/etc/k0s/kubelet.d/site.conf", json.dumps(kind | self.kubelet_settings))
+            options.append("--kubelet-extra-args=--config-dir=/etc/k0s/kubelet.d")
+        machine.supervise("k0s", "k0s", "controller", *options)
 
     def leaders(self):
         path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
