@@ -4,13 +4,15 @@ import http.client
 import json
 from pathlib import Path
 
+from servers import run
+
 from .distribution import Distribution
 from .machine import CONFINEMENT
 from .site import REGISTRY
 from .waiting import wait_for
 
 PROGRAMS = ("k0s", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
-            "containerd", "containerd-shim-runc-v2", "runc")
+            "containerd", "containerd-shim", "containerd-shim-runc-v2", "runc")
 PLUGINS = ("bridge", "host-local", "loopback")
 LEFT_OUT = ("konnectivity-server", "metrics-server", "update-prober")
 TOKEN = "/etc/k0s/token"
@@ -63,6 +65,7 @@ class K0s(Distribution):
             machine.write("/var/lib/k0s/bin/kubelet", KUBELET, 0o755)
             machine.write("/etc/k0s/containerd.d/site.toml", CONTAINERD)
             machine.write("/etc/cni/net.d/10-pods.conflist", json.dumps(describe_network(machine)))
+            run("ip", "route", "replace", pod_range(machine), "via", machine.address)  # For the answers of the resolver.
 
     def describe_cluster(self, machine):
         return {"apiVersion": "k0s.k0sproject.io/v1beta1", "kind": "ClusterConfig", "metadata": {"name": "k0s"}, "spec": {
