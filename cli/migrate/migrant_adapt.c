@@ -334,6 +334,22 @@ static void check_role(struct migrant *m, struct findings *f)
 		findings_add(f, FINDING_FIXED_ROLE, m->name, NULL);
 }
 
+static void check_binding(struct migrant *m, struct findings *f)
+{
+	check_role(m, f);
+	if (migrant_is_default(m))
+		return;
+	VALUE_FOR(subject, value_get(&m->value, "subjects")) {
+		const struct value *name = value_get(subject, "name");
+
+		if (value_is(name, "system:nodes") || value_is(name, "system:bootstrappers")) {
+			findings_add(f, FINDING_NODE_RIGHTS, m->name,
+				     value_cstr(m->a, value_path(&m->value, "roleRef.name")));
+			return;
+		}
+	}
+}
+
 /* Their controllers are part of the k3s server. A finalizer would block the deletion of a namespace. */
 static void adapt_k3s(struct migrant *m, struct findings *f)
 {
@@ -421,7 +437,7 @@ static const struct {
 	{ "customresourcedefinitions.apiextensions.k8s.io", adapt_definition },
 	{ "apiservices.apiregistration.k8s.io", check_api_service },
 	{ "clusterroles.rbac.authorization.k8s.io", check_role },
-	{ "clusterrolebindings.rbac.authorization.k8s.io", check_role },
+	{ "clusterrolebindings.rbac.authorization.k8s.io", check_binding },
 	{ "helmcharts.helm.cattle.io", adapt_chart },
 	{ "helmchartconfigs.helm.cattle.io", adapt_chart_config },
 	{ "charts.helm.k0sproject.io", adapt_k0s_chart },

@@ -59,6 +59,8 @@ static const char *const of_control_plane[] = {
 	("secrets/kube-system/" CLUSTER_KEYS_SECRET),
 	("secrets/kube-system/" BACKUP_SECRET),
 	("secrets/kube-system/" SETTINGS_SECRET),
+	/* For its upgrades, k0s lets every node change all workloads. */
+	"clusterrolebindings.rbac.authorization.k8s.io/system:nodes:autopilot",
 	/* With these two, credentials for the source would become valid here. */
 	"secrets/kube-system/bootstrap-token-*",
 	"certificatesigningrequests.certificates.k8s.io",

@@ -88,6 +88,29 @@ TEST(migrate_review, pods_that_need_files_of_the_source_are_named)
 	check_detail(FINDING_HOST_PATH, "/run/k3s/containerd");
 }
 
+TEST(migrate_review, rights_of_all_nodes_are_named_or_stay_behind)
+{
+	const struct sample binding = { "clusterrolebindings", "rbac.authorization.k8s.io/v1",
+					"ClusterRoleBinding", "", "a" };
+
+	review(&binding, "", ",'roleRef':{'name':'edit'},'subjects':[{'name':'system:nodes'}]");
+	check_detail(FINDING_NODE_RIGHTS, "edit");
+	review(&binding, "", ",'roleRef':{'name':'edit'},'subjects':[{'name':'team'}]");
+	check_detail(FINDING_NODE_RIGHTS, "");
+	CHECK_INT(migrant_omitted_name(
+			  "clusterrolebindings.rbac.authorization.k8s.io/system:nodes:autopilot"),
+		  FINDING_OF_CONTROL_PLANE);
+}
+
+TEST(migrate_review, a_chart_of_k0s_is_named)
+{
+	const struct sample chart = { "helm.k0sproject.io/charts/n", "helm.k0sproject.io/v1beta1",
+				      "Chart", "n", "a" };
+
+	review(&chart, "", "");
+	CHECK_INT(found.counts[FINDING_K0S], 1);
+}
+
 TEST(migrate_review, guards_that_would_close_or_cover_less_are_named)
 {
 	static const char paths[] =
