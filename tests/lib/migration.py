@@ -77,6 +77,10 @@ def reported(report, text):
     return names
 
 
+def encode_files(*paths):
+    return base64.b64encode(b"".join(Path(path).read_bytes() for path in paths)).decode()
+
+
 def write_kubeconfig(path, cluster, user):
     Path(path).write_text(json.dumps({
         "apiVersion": "v1", "kind": "Config", "current-context": "c", "clusters": [{"name": "c", "cluster": cluster}],
@@ -252,6 +256,13 @@ def pretend_pods_run(api, node):
         path = f"/api/v1/namespaces/{meta['namespace']}/pods/{meta['name']}"
         api.call("POST", f"{path}/binding", {"metadata": {"name": meta["name"]}, "target": {"name": node}})
         api.call("PATCH", f"{path}/status", {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})
+
+
+def definition(group, kind, scope="Namespaced"):
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    return {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": f"{kind.lower()}s.{group}"},
+            "spec": {"group": group, "scope": scope, "names": {"kind": kind, "plural": f"{kind.lower()}s"},
+                     "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}}
 
 
 def owned_map(name, owner):

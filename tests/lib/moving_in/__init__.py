@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""For tests/e2e/long/install/moving-in."""
