@@ -33,7 +33,7 @@
 
 /* The caller sets the first four members. */
 struct guards {
-	struct gateway_run *r;
+	struct gateway_run *r; /* NULL in guards_judge_spec, which has no rows either. */
 	struct arena *a;
 	const struct cache_row *owner; /* The Ingress or route. */
 	enum controller_kind kind;
@@ -41,7 +41,8 @@ struct guards {
 	struct buf steps;
 	size_t middleware_count, rate_count, server_count;
 	bool has_allow_list;
-	struct fault fault; /* With one, all requests must be refused. */
+	const char *warning; /* The last one. */
+	struct fault fault;  /* With one, all requests must be refused. */
 };
 
 /* ---- guards.c ---- */
