@@ -189,6 +189,14 @@ static void remove_annotation(struct value *v, const char *name)
 		value_remove(value_get(v, "metadata"), "annotations");
 }
 
+void convert_drop_annotations(struct value *autoscaler)
+{
+	remove_annotation(autoscaler, AUTOSCALER_METRICS);
+	remove_annotation(autoscaler, AUTOSCALER_BEHAVIOR);
+	remove_annotation(autoscaler, AUTOSCALER_CURRENT_METRICS);
+	remove_annotation(autoscaler, AUTOSCALER_CONDITIONS);
+}
+
 /* Removes an annotation. Returns whether it had JSON. */
 static bool take_annotation(struct arena *a, struct value *v, const char *name, struct value *ret)
 {
@@ -230,7 +238,8 @@ static bool take_behavior(struct arena *a, struct value *v, struct value *ret)
 		return false;
 	set_initials(a, ret, tolower);
 	return normalize_as(a, type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER_BEHAVIOR),
-			    ret);
+			    ret) &&
+	       value_count(ret) > 0;
 }
 
 /* An object with these members of another, and null for those that it lacks. */
@@ -298,10 +307,7 @@ static void hpa_to_v1(struct arena *a, struct value *v)
 	bool have_cpu = false;
 
 	/* In v2 they mean nothing, and must not turn into fields on the way back. */
-	remove_annotation(v, AUTOSCALER_METRICS);
-	remove_annotation(v, AUTOSCALER_BEHAVIOR);
-	remove_annotation(v, AUTOSCALER_CURRENT_METRICS);
-	remove_annotation(v, AUTOSCALER_CONDITIONS);
+	convert_drop_annotations(v);
 	for (uint32_t i = 0; i < value_item_count(metrics); i++) {
 		struct value *utilization =
 			value_path(value_item(metrics, i), "resource.target.averageUtilization");

@@ -14,6 +14,7 @@
 #define AUTOSCALER_BEHAVIOR        "autoscaling.alpha.kubernetes.io/behavior"
 #define AUTOSCALER_CURRENT_METRICS "autoscaling.alpha.kubernetes.io/current-metrics"
 #define AUTOSCALER_CONDITIONS      "autoscaling.alpha.kubernetes.io/conditions"
+void convert_drop_annotations(struct value *autoscaler);
 
 /* Does nothing for equal types. ERR_UNIMPLEMENTED: no such conversion. */
 struct err *convert_value(struct arena *a, struct type from, struct type to,

@@ -18,6 +18,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/server/flow.h"
 #include "api/server/gzip.h"
+#include "api/server/strategy/semantic.h"
 #include "api/server/negotiate.h"
 #include "api/server/options.h"
 #include "api/server/request_work.h"
@@ -418,6 +419,39 @@ struct err *decode_stored(struct api_request *r, struct bytes stored, struct val
 	return type_eq(t, r->resource_type) ? NULL : convert_value(r->a, t, r->resource_type, ret);
 }
 
+/*
+ * A conversion loses details, such as the order of an autoscaler's metrics. So the parts that a
+ * write cannot change come from the stored object. If that is newer than r->old, the commit fails.
+ */
+static void keep_unwritten_parts(struct api_request *r, struct arena *a, struct type t,
+				 struct value *object)
+{
+	const bool writes_status = strcmp(r->at.subresource, "status") == 0;
+	const bool deletes = bytes_has_prefix(BYTES_STR(r->at.verb), BYTES_STR("delete"));
+	struct store_kv *kv =
+		store_get_now(api_store(r->server), BYTES_STR(request_key(r, r->at.name)), NULL);
+	scoped_err struct err *e = NULL;
+	struct type stored_type;
+	struct value stored;
+	struct bytes bytes;
+
+	if (kv == NULL)
+		return;
+	bytes = BYTES(arena_dup(a, store_kv_value(kv).data, kv->value_len), kv->value_len);
+	store_kv_unref(kv);
+	e = codec_storage_read(a, bytes, &stored_type, &stored);
+	if (e != NULL || !type_eq(stored_type, t))
+		return;
+	if (writes_status || deletes)
+		value_take(a, object, &stored, "spec");
+	if (!writes_status)
+		value_take(a, object, &stored, "status");
+	/* The written part loses them, even if it looks unchanged in the version of the request. */
+	value_take(a, &stored, object, "metadata");
+	if (!semantic_equal(t, object, &stored))
+		r->old_is_outdated = true;
+}
+
 struct bytes encode_for_store(struct api_request *r, struct value *object)
 {
 	struct type t = kind_storage_type(r->schema, r->kind);
@@ -433,6 +467,8 @@ struct bytes encode_for_store(struct api_request *r, struct value *object)
 
 	if (converts)
 		err_free(convert_value(a, r->resource_type, t, &copy));
+	if (converts && r->old_revision != 0 && (r->kind->flags & KIND_STATUS_KEPT) != 0)
+		keep_unwritten_parts(r, a, t, &copy);
 	meta = value_get(&copy, "metadata");
 	if (value_get(meta, "resourceVersion") != NULL) {
 		*meta = value_copy_shallow(a, meta);

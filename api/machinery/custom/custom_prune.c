@@ -22,7 +22,8 @@ struct pass {
 	size_t reported_bytes;
 	/* Tolerate errors, because the object was accepted once. */
 	bool stored;
-	bool keep_nulls;
+	/* An applier owns its nulls and unknown fields too, so they stay until after the merge. */
+	bool applied;
 	struct buf path;
 	char **unknown; /* Paths of unknown fields, sorted at the end. */
 	size_t unknown_count;
@@ -186,7 +187,10 @@ static struct err *settle_metadata(struct pass *p, struct value *v)
 	const struct type meta = type_builtin(K8S_META_V1_OBJECT_META);
 	struct codec_problems found = { 0 };
 
-	TRY(codec_normalize(p->arena, meta, v, p->problems == NULL ? NULL : &found));
+	if (p->applied)
+		TRY(codec_normalize_applied(p->arena, meta, v));
+	else
+		TRY(codec_normalize(p->arena, meta, v, p->problems == NULL ? NULL : &found));
 	for (size_t i = 0; i < found.count; i++) {
 		/* unknown field "x" -> unknown field "metadata.x" */
 		const char *quote = strchr(found.items[i], '"');
@@ -328,7 +332,7 @@ static struct err *settle_embedded(struct pass *p, struct member *m, bool *ret_k
 		struct value before = value_copy(p->arena, &m->value);
 		struct err *e = settle_metadata(p, &m->value);
 
-		if (e == NULL && !p->keep_nulls)
+		if (e == NULL && !p->applied)
 			drop_empty_metadata(&m->value);
 		if (e == NULL)
 			return NULL;
@@ -379,7 +383,7 @@ static struct err *finish_value(struct pass *p, const struct structural *s, bool
 		}
 		inner = structural_member(s, member_key(m));
 		if (m->value.type == VALUE_NULL && inner != NULL && !inner->nullable &&
-		    !inner->has_default && !p->keep_nulls)
+		    !inner->has_default && !p->applied)
 			continue;
 		if (!root && s->embedded)
 			TRY(settle_embedded(p, m, &keep));
@@ -404,7 +408,8 @@ static struct err *apply_schema(struct pass *p, const struct structural *root, s
 {
 	if (root == NULL)
 		return NULL;
-	prune_value(p, root, true, false, v);
+	if (!p->applied)
+		prune_value(p, root, true, false, v);
 	if (p->unknown_count > 1)
 		qsort(p->unknown, p->unknown_count, sizeof(char *), text_compare);
 	for (size_t i = 0; i < p->unknown_count; i++)
@@ -429,7 +434,7 @@ static struct err *normalize_object(struct pass *p, const struct structural *roo
 	meta = value_get(v, "metadata");
 	if (meta != NULL)
 		TRY(settle_metadata(p, meta));
-	if (!p->stored && !p->keep_nulls)
+	if (!p->stored && !p->applied)
 		drop_empty_metadata(meta);
 	return apply_schema(p, root, v);
 }
@@ -540,7 +545,7 @@ struct err *custom_normalize(struct arena *a, const struct custom *c, struct val
 
 struct err *custom_normalize_applied(struct arena *a, const struct custom *c, struct value *v)
 {
-	return run_pass(&(struct pass){ .arena = a, .keep_nulls = true }, c->root, v);
+	return run_pass(&(struct pass){ .arena = a, .applied = true }, c->root, v);
 }
 
 bool custom_has_wrong_null(const struct structural *s, const struct value *v)
@@ -549,15 +554,17 @@ bool custom_has_wrong_null(const struct structural *s, const struct value *v)
 		return false;
 	if (v->type == VALUE_NULL)
 		return !s->nullable && (s->type != JSON_ANY || s->int_or_string);
-	for (uint32_t i = 0; i < value_count(v); i++) {
-		bool wrong =
-			v->type == VALUE_LIST
-				? custom_has_wrong_null(s->items, value_item(v, i))
-				: custom_has_wrong_null(
-					  structural_member(s, member_key(value_member_at(v, i))),
-					  &value_member_at(v, i)->value);
+	for (uint32_t i = 0; i < value_item_count(v); i++) {
+		if (custom_has_wrong_null(s->items, value_item(v, i)))
+			return true;
+	}
+	for (uint32_t i = 0; i < value_member_count(v); i++) {
+		const struct member *m = value_member_at(v, i);
 
-		if (wrong)
+		/* Go's encoder of ObjectMeta writes a null for creationTimestamp. */
+		if (s->embedded && bytes_eq_str(member_key(m), "metadata"))
+			continue;
+		if (custom_has_wrong_null(structural_member(s, member_key(m)), &m->value))
 			return true;
 	}
 	return false;

@@ -224,9 +224,14 @@ static struct side side_of_field(struct type t, const struct schema_field *f, co
 	return s;
 }
 
-static bool is_zero_text(const struct value *v)
+/* For a field that Go writes even if it is not set. */
+static bool is_zero(const struct schema_field *f, const struct value *v)
 {
-	return value_is(v, "0") || value_is(v, "0s");
+	if (f != NULL && f->type == FIELD_QUANTITY && value_is(v, "0"))
+		return true;
+	if (f != NULL && f->type == FIELD_DURATION && value_is(v, "0s"))
+		return true;
+	return value_empty(v);
 }
 
 /* Compares two values as Go types. */
@@ -286,7 +291,7 @@ static bool is_same(struct arena *a, const struct apply_schema *p, struct side l
 
 		if (p->form == APPLY_STRUCT && !l.null && !r.null)
 			return are_structs_same(a, p, l.v, r.v);
-		return v == NULL ? l.null == r.null : value_empty(v) || is_zero_text(v);
+		return v == NULL ? l.null == r.null : is_zero(p->field, v);
 	}
 	if (p->form == APPLY_STRUCT && !preserve && l.v->type == VALUE_OBJECT &&
 	    r.v->type == VALUE_OBJECT)
@@ -507,7 +512,8 @@ static struct change compare_any(struct arena *a, const struct apply_schema *p, 
 	c = compare_maps(a, p, is_tree(l) ? l.v : NULL, is_tree(r) ? r.v : NULL);
 	c.added.member = !l.there;
 	c.removed.member = !r.there;
-	c.modified.member = l.there && r.there && is_tree(l) != is_tree(r);
+	/* Beside an object, null is an object without members. */
+	c.modified.member = l.there && r.there && !l.null && !r.null && is_tree(l) != is_tree(r);
 	return c;
 }
 

@@ -193,6 +193,17 @@ static struct apply_difference compare_in(struct managed_change *c, struct bytes
 	return d;
 }
 
+bool managed_knows_version(struct type t, struct bytes api_version)
+{
+	char own[API_VERSION_MAX];
+	struct type other;
+
+	if (t.schema != &schema_builtin || bytes_eq_str(api_version, type_api_version(t, own)))
+		return true;
+	other = schema_type_gvk(api_version, BYTES_STR(type_name(t)));
+	return other.message != NULL && strcmp(type_group(other), type_group(t)) == 0;
+}
+
 bool managed_change_for(struct managed_change *c, const struct managed_entry *e,
 			struct apply_difference *ret)
 {
@@ -208,10 +219,11 @@ bool managed_change_for(struct managed_change *c, const struct managed_entry *e,
 			return true;
 		}
 	}
+	if (!managed_knows_version(c->type, e->api_version))
+		return false;
 	to = schema_type_gvk(e->api_version, BYTES_STR(type_name(c->type)));
-	if (c->versions == NULL && to.message == NULL)
-		return c->type.schema != &schema_builtin;
-	*ret = compare_in(c, e->api_version, to);
+	if (c->versions != NULL || to.message != NULL)
+		*ret = compare_in(c, e->api_version, to);
 	return true;
 }
 

@@ -11,9 +11,10 @@
  * with the live value are no conflict. The annotation is kept up to date, so that users can switch
  * back.
  *
- * A permanent difference from Kubernetes: field sets in other versions of the kind are pruned by
- * name, without conversion of the object.
+ * Unlike in Kubernetes, field sets in other versions of a custom kind are pruned by name, without
+ * conversion of the object.
  */
+#include "api/machinery/convert.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -168,6 +169,29 @@ static bool is_writer(const struct apply *p, const struct managed_entry *e)
 	       bytes_eq(e->subresource, p->writer.subresource);
 }
 
+/* Of removed fields, all but the containers that the applier has set to an empty value. Their
+ * content was pruned, but their owners stay. */
+static const struct field_set *without_emptied(struct arena *a, const struct field_set *removed,
+					       const struct field_set *applied)
+{
+	struct field_set *out;
+
+	if (removed == NULL || applied == NULL)
+		return removed;
+	out = ARENA_NEW(a, struct field_set);
+	for (uint32_t i = 0; i < removed->count; i++) {
+		struct field_set_item item = removed->items[i];
+		const struct field_set_item *set = field_set_find(applied, &item.element);
+
+		if (set != NULL && item.below != NULL) {
+			item.member = false;
+			item.below = without_emptied(a, item.below, set->below);
+		}
+		field_set_add(a, out, item);
+	}
+	return field_set_finish(a, out);
+}
+
 /*
  * Fields that other managers lose: an error without `force`. `applied`: the fields that the applier
  * sets. One that is not in the merged object was set to an empty value ("[]"), which is a change
@@ -183,6 +207,7 @@ static struct err *take_over(struct apply *p, const struct value *merged,
 
 	managed_change_open(&change, a, p->type, p->update->subresource, p->live, merged);
 	change.versions = p->update->versions;
+	change.difference.removed = without_emptied(a, change.difference.removed, applied);
 	for (size_t i = 0; i < p->entries.count && !force; i++) {
 		const struct managed_entry *e = &p->entries.items[i];
 		struct conflict found = { .entry = e };
@@ -222,6 +247,12 @@ static struct err *take_over(struct apply *p, const struct value *merged,
 
 /* ---- pruning ---- */
 
+static const struct field_set *all_fields(struct arena *a, struct type t,
+					  const struct value *object)
+{
+	return apply_with_parents(a, t, apply_field_set(a, t, object));
+}
+
 /* Of the fields `whole` of an object, those that go with the removal of `removed`, except `kept`. */
 static const struct field_set *find_lost(const struct apply *p, const struct value *object,
 					 const struct field_set *whole,
@@ -230,8 +261,7 @@ static const struct field_set *find_lost(const struct apply *p, const struct val
 {
 	scoped_arena a = { 0 };
 	struct value pruned = apply_remove(&a, p->type, object, removed, true);
-	const struct field_set *left =
-		apply_with_parents(&a, p->type, apply_field_set(&a, p->type, &pruned));
+	const struct field_set *left = all_fields(&a, p->type, &pruned);
 
 	return field_set_difference(p->arena, field_set_difference(p->arena, whole, kept), left);
 }
@@ -243,8 +273,7 @@ static struct value prune_fields(const struct apply *p, const struct value *merg
 {
 	scoped_arena a = { 0 };
 	struct field_set owned = { 0 };
-	const struct field_set *whole =
-		apply_with_parents(&a, p->type, apply_field_set(&a, p->type, merged));
+	const struct field_set *whole = all_fields(&a, p->type, merged);
 	const struct field_set *lost;
 
 	last = apply_with_parents(&a, p->type, last);
@@ -257,6 +286,77 @@ static struct value prune_fields(const struct apply *p, const struct value *merg
 	lost = find_lost(p, merged, whole, lost, NULL);
 	return apply_remove(p->arena, p->type, merged, field_set_intersection(&a, lost, last),
 			    false);
+}
+
+/* ---- pruning of a built-in object whose managers use both of its versions ---- */
+
+static struct type type_of_entry(const struct apply *p, const struct managed_entry *e)
+{
+	return schema_type_gvk(e->api_version, BYTES_STR(type_name(p->type)));
+}
+
+/* The type of the apply itself if no manager uses another. */
+static struct type find_other_version(const struct apply *p)
+{
+	for (size_t i = 0; i < p->entries.count && !type_is_custom(p->type); i++) {
+		const struct managed_entry *e = &p->entries.items[i];
+
+		if (e->set != NULL && !bytes_eq(e->api_version, p->writer.api_version))
+			return type_of_entry(p, e);
+	}
+	return p->type;
+}
+
+/* As in Kubernetes, the result has the fields that JSON always shows. */
+static struct err *show_in(struct arena *a, struct type from, struct type to, struct value *v)
+{
+	if (type_eq(from, to))
+		return NULL;
+	*v = value_copy(a, v);
+	TRY(codec_normalize(a, from, v, NULL));
+	TRY(convert_value(a, from, to, v));
+	TRY(codec_json_form(a, to, v));
+	return codec_normalize_applied(a, to, v);
+}
+
+/* Returns to `pruned` the fields of `merged` that have an owner in `version`. Both have type t. */
+static struct err *restore_owned(const struct apply *p, struct type t, struct type version,
+				 struct value merged, struct value *pruned)
+{
+	struct arena *a = p->arena;
+	struct field_set owned = { 0 };
+	const struct field_set *lost;
+
+	for (size_t i = 0; i < p->entries.count; i++) {
+		if (type_eq(type_of_entry(p, &p->entries.items[i]), version))
+			field_set_add_all(a, &owned, p->entries.items[i].set);
+	}
+	TRY(show_in(a, t, version, &merged));
+	TRY(show_in(a, t, version, pruned));
+	lost = field_set_difference(a, all_fields(a, version, &merged),
+				    all_fields(a, version, pruned));
+	lost = field_set_difference(a, lost,
+				    apply_with_parents(a, version, field_set_finish(a, &owned)));
+	*pruned = apply_remove(a, version, &merged, lost, true);
+	return show_in(a, version, t, pruned);
+}
+
+/* Like prune_fields, in the version of the applier's last entry. */
+static struct err *prune_converted(const struct apply *p, const struct managed_entry *last,
+				   struct type other, struct value *merged)
+{
+	struct arena *a = p->arena;
+	const struct type t = type_of_entry(p, last);
+	const struct field_set *given_up = apply_with_parents(a, t, last->set), *lost;
+	struct value pruned;
+
+	TRY(show_in(a, p->type, t, merged));
+	pruned = apply_remove(a, t, merged, given_up, true);
+	TRY(restore_owned(p, t, t, *merged, &pruned));
+	TRY(restore_owned(p, t, type_eq(t, other) ? p->type : other, *merged, &pruned));
+	lost = field_set_difference(a, all_fields(a, t, merged), all_fields(a, t, &pruned));
+	*merged = apply_remove(a, t, merged, field_set_intersection(a, lost, given_up), false);
+	return show_in(a, t, p->type, merged);
 }
 
 /* ---- annotation of client-side apply ---- */
@@ -343,21 +443,29 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 	const struct field_set *set = managed_reset(a, p->type, p->update->subresource,
 						    apply_field_set(a, p->type, p->applied));
 	struct managed_entry *own = managed_entries_need(a, &p->entries, &p->writer);
-	const struct field_set *last = own->set;
+	const struct managed_entry last = *own;
+	const struct type other = find_other_version(p);
 	struct value merged =
-		apply_merge(last != NULL ? a : p->result, p->type, p->live, p->applied);
+		apply_merge(last.set != NULL ? a : p->result, p->type, p->live, p->applied);
 
 	own->set = set;
 	own->api_version = p->writer.api_version;
-	if (field_set_difference(a, last, set) != NULL) {
-		merged = prune_fields(p, &merged, last);
+	if (last.set != NULL && !type_eq(other, p->type)) {
+		TRY(prune_converted(p, &last, other, &merged));
+		merged = value_copy_deep(p->result, &merged); /* A conversion makes texts. */
+	} else if (field_set_difference(a, last.set, set) != NULL) {
+		merged = prune_fields(p, &merged, last.set);
 		/* Pruning removes what it has emptied, but an applied null, {} or [] must stay. */
 		merged = apply_merge(p->result, p->type, &merged, p->applied);
-	} else if (last != NULL) { /* Most applies give up no field. */
+	} else if (last.set != NULL) { /* Most applies give up no field. */
 		merged = value_copy(p->result, &merged);
 	}
 	TRY(take_over(p, &merged, set, force));
-	if (!type_is_custom(p->type)) /* null has unset the field and is no longer needed. */
+	/* A null has unset its field. Only in the content of a custom object may it be a value. */
+	if (type_is_custom(p->type))
+		TRY(codec_normalize(p->result, type_builtin(K8S_META_V1_OBJECT_META),
+				    value_need_object(p->result, &merged, "metadata"), NULL));
+	else
 		TRY(codec_normalize(p->result, p->type, &merged, NULL));
 	own->set = managed_strip(a, set);
 	/* The time is that of the last apply that changed the object. */
@@ -400,5 +508,9 @@ struct err *managed_fields_apply(struct arena *a, struct type t, const struct va
 	managed_entries_sweep(&p.entries);
 	if (live != NULL && p.entries.count == 0)
 		adopt_fields(&p);
+	for (size_t i = 0; i < p.entries.count; i++) {
+		if (!managed_knows_version(t, p.entries.items[i].api_version))
+			p.entries.items[i].set = NULL;
+	}
 	return run_apply(&p, force, ret);
 }

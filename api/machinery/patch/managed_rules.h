@@ -19,6 +19,10 @@ const struct field_set *managed_reset(struct arena *a, struct type t, const char
 /* Removes untracked fields: apiVersion, kind, metadata.name, ... */
 const struct field_set *managed_strip(struct arena *a, const struct field_set *set);
 
+/* Whether entries of this version are kept. A custom kind may have any. As in Kubernetes, a write
+ * of an Event drops the entries of its other group. */
+bool managed_knows_version(struct type t, struct bytes api_version);
+
 /* The changes of one write. */
 struct managed_change {
 	struct arena *arena;

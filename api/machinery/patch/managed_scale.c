@@ -22,13 +22,14 @@ static void read_entries(struct arena *a, const struct value *meta, struct manag
 	err_free(e);
 }
 
-/* Whether it is a version of the parent's kind. A custom kind may have any. */
-static bool is_known(struct type t, struct bytes api_version)
+static const struct field_set *path_for(struct arena *a, const struct replicas_paths *paths,
+					const struct managed_entry *e, const struct field_set *own)
 {
-	char own[API_VERSION_MAX];
+	const struct value *other = value_get_key(&paths->others, e->api_version);
 
-	return t.schema != &schema_builtin || bytes_eq_str(api_version, type_api_version(t, own)) ||
-	       schema_type_gvk(api_version, BYTES_STR(type_name(t))).message != NULL;
+	if (other == NULL)
+		return own;
+	return value_empty(other) ? NULL : field_set_path(a, value_cstr(a, other));
 }
 
 static bool has_replicas(struct arena *a, const struct managed_entry *e,
@@ -37,10 +38,10 @@ static bool has_replicas(struct arena *a, const struct managed_entry *e,
 	return field_set_intersection(a, e->set, path) != NULL;
 }
 
-void managed_scale_from(struct arena *a, struct type t, const char *replicas,
+void managed_scale_from(struct arena *a, struct type t, const struct replicas_paths *paths,
 			const struct value *parent, struct value *scale_meta)
 {
-	const struct field_set *path = field_set_path(a, replicas);
+	const struct field_set *path = field_set_path(a, paths->own);
 	struct managed_entries entries;
 	size_t kept = 0;
 
@@ -48,7 +49,8 @@ void managed_scale_from(struct arena *a, struct type t, const char *replicas,
 	for (size_t i = 0; i < entries.count; i++) {
 		struct managed_entry e = entries.items[i];
 
-		if (!is_known(t, e.api_version) || !has_replicas(a, &e, path))
+		if (!managed_knows_version(t, e.api_version) ||
+		    !has_replicas(a, &e, path_for(a, paths, &e, path)))
 			continue;
 		e.api_version = BYTES_STR(SCALE_VERSION);
 		e.set = field_set_path(a, "spec.replicas");
@@ -89,10 +91,10 @@ static bool take_applier(struct arena *a, struct managed_entries *scale,
 	return true;
 }
 
-void managed_scale_to(struct arena *a, struct type t, const char *replicas, struct value *parent,
-		      const struct value *scale_meta)
+void managed_scale_to(struct arena *a, struct type t, const struct replicas_paths *paths,
+		      struct value *parent, const struct value *scale_meta)
 {
-	const struct field_set *path = field_set_path(a, replicas);
+	const struct field_set *path = field_set_path(a, paths->own);
 	const struct field_set *in_scale = field_set_path(a, "spec.replicas");
 	struct value *meta = value_need_object(a, parent, "metadata");
 	char version[API_VERSION_MAX];
@@ -105,11 +107,12 @@ void managed_scale_to(struct arena *a, struct type t, const char *replicas, stru
 	appliers = index_appliers(a, &scale);
 	for (size_t i = 0; i < entries.count; i++) {
 		struct managed_entry *e = &entries.items[i];
+		const struct field_set *replicas = path_for(a, paths, e, path);
 
-		if (!is_known(t, e->api_version))
+		if (!managed_knows_version(t, e->api_version))
 			e->set = NULL;
-		else if (has_replicas(a, e, path) && !take_applier(a, &scale, &appliers, e))
-			e->set = field_set_difference(a, e->set, path);
+		else if (has_replicas(a, e, replicas) && !take_applier(a, &scale, &appliers, e))
+			e->set = field_set_difference(a, e->set, replicas);
 	}
 	for (size_t i = 0; i < scale.count; i++) {
 		struct managed_entry e = scale.items[i];

@@ -44,6 +44,13 @@ static bool has_revision(struct api_request *r)
 	return api_parse_revision(r->a, text, &revision) == NULL && revision != 0;
 }
 
+/* Before managedFields are written, so that the creator of a copy does not own these fields. */
+static void drop_deletion(struct value *meta)
+{
+	value_remove(meta, "deletionTimestamp");
+	value_remove(meta, "deletionGracePeriodSeconds");
+}
+
 static bool is_deleting(struct api_request *r, const char *key)
 {
 	struct store_kv *kv = store_get_now(api_store(r->server), BYTES_STR(key), NULL);
@@ -77,6 +84,7 @@ static struct err *prepare_create(struct api_request *r, bool *ret_done)
 	TRY(api_decode_body(r, r->type, &r->object));
 	TRY(set_name(r));
 	was_stored = has_revision(r);
+	drop_deletion(value_get(&r->object, "metadata"));
 	TRY(object_create(r));
 	if (was_stored && !r->options.dry_run)
 		return status_new(ERR_INTERNAL, 500, "", 0,

@@ -35,11 +35,14 @@ static const char *format_selector(struct api_request *r, const struct value *la
 	return out.len == 0 ? "" : arena_dup(r->a, out.data, out.len);
 }
 
+static const char *without_dot(const char *path)
+{
+	return path[0] == '.' ? path + 1 : path;
+}
+
 static const char *schema_path(const struct api_request *r, uint32_t at)
 {
-	const char *path = schema_string(r->schema, at);
-
-	return path[0] == '.' ? path + 1 : path;
+	return without_dot(schema_string(r->schema, at));
 }
 
 static const char *replicas_path(const struct api_request *r)
@@ -48,11 +51,11 @@ static const char *replicas_path(const struct api_request *r)
 }
 
 /* Each part of the path, which a definition chooses, becomes a level of the object and of a field set. */
-static struct err *check_replicas_path(const struct api_request *r)
+static struct err *check_replicas_path(const char *path)
 {
 	int64_t levels = 1;
 
-	for (const char *c = replicas_path(r); *c != '\0'; c++)
+	for (const char *c = path; *c != '\0'; c++)
 		levels += *c == '.';
 	if (levels <= LIMIT_JSON_DEPTH)
 		return NULL;
@@ -60,6 +63,39 @@ static struct err *check_replicas_path(const struct api_request *r)
 		ERR_BAD_REQUEST,
 		"exceeded max depth: specReplicasPath of the definition has more than %lld levels",
 		(long long)LIMIT_JSON_DEPTH);
+}
+
+/* Each version of a custom kind has its own path, or none. */
+static void add_version_path(struct api_request *r, const char *api_version, struct value *paths)
+{
+	const char *slash = strchr(api_version, '/'), *path = "";
+	scoped_err struct err *too_deep = NULL;
+	const struct schema_kind *kind;
+	const struct schema *schema;
+	struct custom *custom = NULL;
+
+	if (slash == NULL || value_get(paths, api_version) != NULL)
+		return;
+	kind = api_find_kind(r->server, r->at.group, slash + 1, r->at.resource, &schema, &custom);
+	api_keep_custom(r, custom);
+	if (kind == NULL)
+		return;
+	if ((kind->flags & KIND_SCALE) != 0)
+		path = without_dot(schema_string(schema, kind->scale_replicas));
+	too_deep = check_replicas_path(path);
+	if (too_deep == NULL && strcmp(path, replicas_path(r)) != 0)
+		value_set_str(r->a, paths, api_version, path);
+}
+
+static struct replicas_paths find_replicas_paths(struct api_request *r)
+{
+	struct replicas_paths paths = { .own = replicas_path(r), .others = value_object() };
+
+	if (r->custom == NULL)
+		return paths;
+	VALUE_FOR(entry, value_path(&r->old, "metadata.managedFields"))
+		add_version_path(r, value_get_cstr(r->a, entry, "apiVersion"), &paths.others);
+	return paths;
 }
 
 struct value api_scale_of(struct api_request *r, const struct value *object, int64_t revision)
@@ -91,12 +127,12 @@ struct value api_scale_of(struct api_request *r, const struct value *object, int
 }
 
 /* Patches the Scale, or takes the one in the body, and updates its managedFields. */
-static struct err *change_scale(struct api_request *r, struct value *scale)
+static struct err *change_scale(struct api_request *r, const struct replicas_paths *paths,
+				struct value *scale)
 {
 	struct value before = api_scale_of(r, &r->old, r->old_revision);
 
-	managed_scale_from(r->a, r->resource_type, replicas_path(r), &r->old,
-			   value_get(&before, "metadata"));
+	managed_scale_from(r->a, r->resource_type, paths, &r->old, value_get(&before, "metadata"));
 	if (strcmp(r->at.verb, "patch") == 0)
 		return api_patch_any(r, &before, scale);
 	return ownership_update_of(r, r->type, &before, scale);
@@ -147,13 +183,13 @@ struct err *api_scale_set(struct api_request *r, struct value *object, const str
 }
 
 /* Copies the Scale's changes to the object. */
-static struct err *apply_scale(struct api_request *r, const struct value *scale)
+static struct err *apply_scale(struct api_request *r, const struct replicas_paths *paths,
+			       const struct value *scale)
 {
 	const struct value *revision = value_path(scale, "metadata.resourceVersion");
 
 	r->object = value_copy(r->a, &r->old);
-	managed_scale_to(r->a, r->resource_type, replicas_path(r), &r->object,
-			 value_get(scale, "metadata"));
+	managed_scale_to(r->a, r->resource_type, paths, &r->object, value_get(scale, "metadata"));
 	r->owned = true;
 	TRY(api_scale_set(r, &r->object, scale));
 	if (!value_empty(revision))
@@ -164,6 +200,7 @@ static struct err *apply_scale(struct api_request *r, const struct value *scale)
 
 static struct err *prepare_scale(struct api_request *r, bool *ret_done)
 {
+	struct replicas_paths paths;
 	struct value scale;
 
 	/* The body is checked before the object is read. */
@@ -185,10 +222,11 @@ static struct err *prepare_scale(struct api_request *r, bool *ret_done)
 		*ret_done = true;
 		return NULL;
 	}
-	TRY(check_replicas_path(r));
-	TRY(change_scale(r, &scale));
+	TRY(check_replicas_path(replicas_path(r)));
+	paths = find_replicas_paths(r);
+	TRY(change_scale(r, &paths, &scale));
 	TRY(check_scale(r, &scale));
-	TRY(apply_scale(r, &scale));
+	TRY(apply_scale(r, &paths, &scale));
 	TRY(api_check_revision(r, false));
 	return api_commit_update(r, ret_done);
 }

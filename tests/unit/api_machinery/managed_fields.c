@@ -721,9 +721,11 @@ static void write_scale(struct world *w, const char *manager, int64_t from, int6
 	struct value parent = value_copy(&w->a, &w->live);
 
 	u.subresource = "scale";
-	managed_scale_from(&w->a, w->t, "spec.replicas", &parent, value_get(&before, "metadata"));
+	managed_scale_from(&w->a, w->t, &(struct replicas_paths){ .own = "spec.replicas" }, &parent,
+			   value_get(&before, "metadata"));
 	managed_fields_track(&w->a, type_builtin(K8S_AUTOSCALING_V1_SCALE), &before, &after, &u);
-	managed_scale_to(&w->a, w->t, "spec.replicas", &parent, value_get(&after, "metadata"));
+	managed_scale_to(&w->a, w->t, &(struct replicas_paths){ .own = "spec.replicas" }, &parent,
+			 value_get(&after, "metadata"));
 	value_set(&w->a, value_need_object(&w->a, &parent, "spec"), "replicas", value_int(to));
 	w->live = parent;
 }

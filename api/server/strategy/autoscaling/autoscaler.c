@@ -316,6 +316,19 @@ static void validate_autoscaler_status(const struct value *object, const struct 
 	check_not_negative(e, ROOT("status"), value_get(object, "status"), "desiredReplicas");
 }
 
+/* Gives the annotations of v1 the form in which they will be read. In v2 they mean nothing. */
+static void settle_annotations(struct api_request *r)
+{
+	const struct type v2 = type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER);
+
+	if (type_eq(r->resource_type, v2)) {
+		convert_drop_annotations(&r->object);
+		return;
+	}
+	r->object = convert_to_v2(r->a, &r->object);
+	err_free(convert_value(r->a, v2, r->resource_type, &r->object));
+}
+
 /* In autoscaling/v1, parts of spec and status are annotations. They are reset with the rest. */
 static void restore_annotation(struct api_request *r, const char *name)
 {
@@ -331,17 +344,20 @@ static void keep_status(struct api_request *r)
 {
 	restore_annotation(r, AUTOSCALER_CURRENT_METRICS);
 	restore_annotation(r, AUTOSCALER_CONDITIONS);
+	settle_annotations(r);
 }
 
 static void keep_spec(struct api_request *r)
 {
 	restore_annotation(r, AUTOSCALER_METRICS);
 	restore_annotation(r, AUTOSCALER_BEHAVIOR);
+	settle_annotations(r);
 }
 
 const struct strategy autoscaler_strategy = {
 	.group = "autoscaling",
 	.kind = "HorizontalPodAutoscaler",
+	.complete = settle_annotations,
 	.prepare_create = keep_status,
 	.prepare_update = keep_status,
 	.prepare_status = keep_spec,
