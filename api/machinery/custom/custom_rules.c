@@ -294,7 +294,7 @@ static void compile_rule(struct compiler *c, const struct structural *s, size_t 
 					    "of the schema "
 					    "within %s",
 					    at->uncorrelated));
-	if (!r->is_transition && r->optional_old_self)
+	if (!r->is_transition && r->has_optional_old_self)
 		report_finding(c, path, s, i, "optionalOldSelf",
 			       "may not be set if oldSelf is not used in rule");
 }

@@ -203,6 +203,7 @@ static void read_rules(struct builder *b, const struct value *v, struct structur
 			.reason = text_of(b, rule, "reason"),
 			.field_path = value_get_cstr(a, rule, "fieldPath"),
 			.optional_old_self = value_true(value_get(rule, "optionalOldSelf")),
+			.has_optional_old_self = value_get(rule, "optionalOldSelf") != NULL,
 		};
 	}
 }

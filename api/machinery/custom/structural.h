@@ -40,7 +40,7 @@ struct structural_property {
 /* One of x-kubernetes-validations. */
 struct structural_rule {
 	const char *rule, *message, *message_expression, *reason, *field_path;
-	bool optional_old_self;
+	bool optional_old_self, has_optional_old_self;
 	/* Set by custom_rules_compile(); NULL before, and if the rule is invalid. */
 	struct cel_program *program, *message_program;
 	const struct cel_type *self;

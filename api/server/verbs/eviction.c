@@ -184,13 +184,13 @@ static void add_disruption_condition(struct api_request *r)
 	struct value *earlier = condition_find(status, "DisruptionTarget");
 	struct value c = value_object();
 
-	if (value_is(value_get(earlier, "status"), "True"))
-		return;
 	value_set_str(r->a, &c, "type", "DisruptionTarget");
 	value_set_str(r->a, &c, "status", "True");
 	value_set_str(r->a, &c, "lastTransitionTime", api_now_text(r));
 	value_set_str(r->a, &c, "reason", "EvictionByEvictionAPI");
 	value_set_str(r->a, &c, "message", "Eviction API: evicting");
+	if (value_is(value_get(earlier, "status"), "True"))
+		value_take(r->a, &c, earlier, "lastTransitionTime");
 	if (earlier != NULL)
 		*earlier = c;
 	else

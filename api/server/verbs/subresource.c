@@ -4,6 +4,7 @@
  */
 #include "api/server/verbs/subresource.h"
 
+#include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 #include "api/server/admission.h"
 #include "api/server/proxy/node_proxy.h"
@@ -18,17 +19,19 @@ static void set_scheduled(struct api_request *r, struct value *pod)
 {
 	struct value *status = value_need_object(r->a, pod, "status");
 	struct value *conditions = value_need_list(r->a, status, "conditions");
+	struct value *earlier = condition_find(status, "PodScheduled");
 	struct value condition = value_object();
 
-	for (size_t i = value_count(conditions); i-- > 0;) {
-		if (value_is(value_get(value_at(conditions, i), "type"), "PodScheduled"))
-			value_remove_at(conditions, i);
-	}
 	value_set_str(r->a, &condition, "type", "PodScheduled");
 	value_set_str(r->a, &condition, "status", "True");
 	value_set(r->a, &condition, "lastProbeTime", value_null());
 	value_set_str(r->a, &condition, "lastTransitionTime", api_now_text(r));
-	value_append(r->a, conditions, condition);
+	if (value_is(value_get(earlier, "status"), "True"))
+		value_take(r->a, &condition, earlier, "lastTransitionTime");
+	if (earlier != NULL)
+		*earlier = condition;
+	else
+		value_append(r->a, conditions, condition);
 	/* ClearingNominatedNodeNameAfterBinding (1.35). */
 	value_remove(status, "nominatedNodeName");
 }
@@ -115,6 +118,7 @@ static struct err *prepare_binding(struct api_request *r, bool *ret_done)
 			"", "pods/binding", r->at.name,
 			"Precondition failed: UID in precondition: %s, UID in object meta: %s", uid,
 			metadata_uid(r->a, &r->old));
+	TRY(api_check_revision(r, false));
 	TRY(check_pod_unbound(r));
 	pod = value_copy(r->a, &r->old);
 	value_set(r->a, value_need_object(r->a, &pod, "spec"), "nodeName",

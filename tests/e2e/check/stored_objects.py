@@ -25,9 +25,9 @@ class Object:
     def path(self):
         return f"/{'apis' if '/' in self.version else 'api'}/{self.version}/{self.collection}/{self.name}"
 
-    def apply(self, metadata=None, **content):
+    def apply(self, metadata=None, force=True, **content):
         body = {"apiVersion": self.version, "kind": self.kind, "metadata": {"name": self.name, **(metadata or {})}, **content}
-        return api.request("PATCH", f"{self.path}?fieldManager=user&force=true", body, Content_Type="application/apply-patch+yaml")
+        return api.request("PATCH", f"{self.path}?fieldManager=user&force={force}", body, Content_Type="application/apply-patch+yaml")
 
     def patch(self, below="", **content):
         return api.request("PATCH", self.path + below, content, Content_Type="application/merge-patch+json")
@@ -58,13 +58,18 @@ def refuses(name, answer, field):
     check(name, answer.status == 422 and field in fields, answer.body)
 
 
+def owned(answer, manager="user"):
+    return [entry["fieldsV1"] for entry in must(answer)["metadata"].get("managedFields", ()) if entry["manager"] == manager]
+
+
 def check_custom_objects():
     fields = {"map": {"type": "object", "additionalProperties": {"type": "string"}}, "free": FREE, "size": {"type": "integer"}, "port": {"x-kubernetes-int-or-string": True},
-              "inner": {**FREE, "x-kubernetes-embedded-resource": True}}
+              "inner": {**FREE, "x-kubernetes-embedded-resource": True}, "bare": {"type": "object"}}
     spec = {"type": "object", "properties": fields, "x-kubernetes-validations": [{"rule": "true"}]}
     version = {"served": True, "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec, "status": FREE}}},
                "subresources": {"status": {}, "scale": {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}}}
-    versions = [{**version, "name": "v1", "storage": True}, {**version, "name": "v2", "storage": False}]
+    versions = [{**version, "name": "v1", "storage": True}, {**version, "name": "v2", "storage": False},
+                {**version, "name": "v3", "storage": False, "subresources": {}}]
     definition = create("apiextensions.k8s.io/v1", "CustomResourceDefinition", False, "things.stored.test", spec={
         "group": "stored.test", "scope": "Namespaced", "names": {"kind": "Thing", "plural": "things"}, "versions": versions})
     refuses("empty_category", definition.patch(spec={"names": {"categories": [""]}}), "spec.names.categories[0]")
@@ -81,6 +86,36 @@ def check_custom_objects():
     thing.version = "stored.test/v2"
     must(thing.patch("/scale", spec={"replicas": 2}))
     stores("scale_keeps_owners_of_other_versions", thing.get(), "metadata.managedFields.0.manager", "user")
+
+    thing = create("stored.test/v3", "Thing", spec={"size": 1, "bare": {"a": "b"}, "free": {"a": {"b": 1}}})
+    stores("applied_field_is_pruned", thing.get(), "spec.bare", {})
+    null = [{"op": "replace", "path": "/spec/free/a", "value": None}]
+    must(api.request("PATCH", thing.path, json.dumps(null), Content_Type="application/json-patch+json"))
+    thing.version = "stored.test/v1"
+    must(thing.patch("/scale", spec={"replicas": 2}))
+    fields = owned(thing.get())[0]["f:spec"]
+    check("pruned_field_is_owned", fields["f:bare"] == {"f:a": {}}, fields)
+    check("null_takes_only_the_members_of_an_object", fields["f:free"] == {"f:a": {}}, fields)
+    check("scale_spares_a_version_without_one", "f:size" in fields, fields)
+    must(thing.patch(metadata={"generateName": "a"}))
+    stores("applied_null_in_metadata", thing.apply(metadata={"generateName": None, "creationTimestamp": None}), "metadata.generateName", None)
+
+
+def check_owners():
+    config = Object("v1", "ConfigMap")
+    body = {"metadata": {"name": config.name, "deletionGracePeriodSeconds": 1}, "data": {"a": "b"}}
+    fields = owned(api.request("POST", f"/api/v1/{config.collection}?fieldManager=creator", body), "creator")
+    check("creator_owns_no_deletion", fields == [{"f:data": {".": {}, "f:a": {}}}], fields)
+    must(config.apply(data={"a": "c"}))
+    stores("emptied_map_is_no_conflict", config.apply(force=False, data={}), "data", None)
+
+    runtime = api.request("POST", "/apis/node.k8s.io/v1/runtimeclasses?fieldManager=user", {"metadata": {"name": "zero"}, "handler": "0"})
+    check("text_0_is_owned", owned(runtime) == [{"f:handler": {}}], runtime.body)
+
+    event = create("v1", "Event", involvedObject={"namespace": "default"})
+    event.version = "events.k8s.io/v1"
+    fields = owned(event.patch(metadata={"labels": {"a": "b"}}))
+    check("event_has_owners_of_one_group", not fields, fields)
 
 
 def check_metadata():
@@ -131,7 +166,19 @@ def check_pods():
     stores("eviction_replaces_a_false_condition", pod.get(), "status.conditions.0.status", "True")
 
 
+def check_bindings():
+    pod = create("v1", "Pod", metadata={"finalizers": ["a.test/b"]}, spec=POD)
+    must(pod.patch("/status", status={"conditions": [{"type": "PodScheduled", "status": "False"}, {"type": "Ready", "status": "False"}]}))
+    binding = {"metadata": {"name": pod.name}, "target": {"name": "absent"}}
+    stale = api.request("POST", f"{pod.path}/binding", {**binding, "metadata": {"name": pod.name, "resourceVersion": "1"}})
+    check("binding_of_an_older_pod", stale.status == 409, stale.body)
+    must(api.request("POST", f"{pod.path}/binding", binding))
+    stores("binding_keeps_the_order_of_conditions", pod.get(), "status.conditions.0.status", "True")
+
+
 def check_workloads():
+    copied = {"deprecated.daemonset.template.generation": "7"}
+    stores("copy_keeps_its_template_generation", Object("apps/v1", "DaemonSet").apply({"annotations": copied}, spec=WORKLOAD), "metadata.annotations", copied)
     daemons = create("apps/v1", "DaemonSet", spec={**WORKLOAD, "updateStrategy": {"type": "OnDelete", "rollingUpdate": {}}})
     stores("on_delete_has_zeros", daemons.get(), "spec.updateStrategy.rollingUpdate", {"maxSurge": 0, "maxUnavailable": 0})
     disabled = {"template": {"spec": {"containers": [{**CONTAINER, "lifecycle": {"stopSignal": "SIGINT"}}]}}}
@@ -179,7 +226,23 @@ def check_autoscalers():
         stores(f"wrong_annotation_in_{version}_is_ignored", scaler.get(), "spec.metrics", stored)
 
 
+def check_autoscaler_versions():
+    spec = {"maxReplicas": 2, "scaleTargetRef": {"apiVersion": "v1", "kind": "ReplicationController", "name": "absent"}}
+    metrics = [{"type": "Resource", "resource": {"name": name, "target": {"type": "Value", "averageUtilization": 5}}} for name in ("cpu", "memory")]
+    scaler = create("autoscaling/v2", "HorizontalPodAutoscaler", spec={**spec, "metrics": metrics, "behavior": {"scaleUp": {"selectPolicy": "Min"}}})
+    older = Object("autoscaling/v1", scaler.kind, name=scaler.name)
+    must(older.patch("/status", status={"desiredReplicas": 2}))
+    stores("status_in_v1_keeps_the_metrics", scaler.get(), "spec.metrics", metrics)
+    must(older.apply(spec=spec))
+    stores("apply_in_v1_gives_up_fields_of_v2", scaler.get(), "spec.behavior", None)
+    annotations = {"autoscaling.alpha.kubernetes.io/conditions": "[]"}
+    stores("v2_has_no_annotations_of_v1", scaler.patch("/status", metadata={"annotations": annotations}), "metadata.annotations", None)
+
+
 def check_services():
+    shared = create("v1", "Service", spec={"ports": [{"name": "a", "port": 1}, {"name": "b", "port": 1, "protocol": "UDP"}]})
+    ports = must(shared.patch(spec={"type": "NodePort"}))["spec"]["ports"]
+    check("update_allocates_a_node_port_for_each_protocol", ports[0]["nodePort"] != ports[1]["nodePort"], ports)
     ports = [{"name": "a", "port": 1}, {"name": "b", "port": 2}]
     service = create("v1", "Service", spec={"type": "LoadBalancer", "loadBalancerClass": "a.test/b", "ports": ports})
     refuses("invalid_new_address", service.patch(spec={"clusterIP": "a", "clusterIPs": None}), "spec.clusterIPs[0]")
@@ -208,6 +271,7 @@ def check_storage():
     check("phase_keeps_its_time", "lastPhaseTransitionTime" in status, status)
 
 
-for part in check_custom_objects, check_metadata, check_pods, check_workloads, check_autoscalers, check_services, check_storage:
+for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_bindings, check_workloads, check_autoscalers,
+             check_autoscaler_versions, check_services, check_storage):
     part()
 sys.exit(exit_status())

@@ -314,11 +314,32 @@ TEST(strategy_corners, errors_of_the_stored_object_alone_refuse_no_update)
 	STRATEGY_CHECK_ALL(rows);
 }
 
+TEST(strategy_corners, conditions_of_one_type_keep_their_own_generations)
+{
+	static const struct strategy_case c = {
+		"v1 Pod",
+		"{status: {conditions: [{type: a, observedGeneration: 1}, {type: a, "
+		"observedGeneration: 2}]}}",
+		"{status: {conditions: [{type: a}, {type: a}, {type: a}]}}", "", "status"
+	};
+	scoped_arena a = { 0 };
+
+	CHECK_STR(strategy_prepared(&a, &c, "status.conditions"),
+		  "[{\"type\":\"a\",\"observedGeneration\":1},{\"type\":\"a\","
+		  "\"observedGeneration\":2},{\"type\":\"a\"}]");
+}
+
 #define ALLOCATED "allocation: {devices: {results: [{driver: a.test, pool: a, device: a}]}}"
 
 TEST(strategy_corners, seldom_used_fields_are_checked)
 {
 	static const struct strategy_case rows[] = {
+		{ "v1 Pod",
+		  "{status: {containerStatuses: [{name: unknown, state: {terminated: {}}}]}}",
+		  "{status: {containerStatuses: [{name: unknown}]}}",
+		  "status.containerStatuses[0].state: Forbidden: may not be transitioned to "
+		  "non-terminated state",
+		  "status" },
 		{ "certificates.k8s.io/v1 CertificateSigningRequest", "{}",
 		  "{status: {conditions: [{type: a, status: 'True'}, {type: a}]}}",
 		  "[status.conditions[1].status: Required value, status.conditions[1].type: "
@@ -341,6 +362,16 @@ TEST(strategy_corners, seldom_used_fields_are_checked)
 		  "reportingController: a, reportingInstance: a, regarding: {namespace: d}, "
 		  "deprecatedSource: {host: ''}}",
 		  "", NULL },
+		{ "events.k8s.io/v1 Event", "{regarding: {namespace: d}}",
+		  "{regarding: {namespace: d}, series: {}}",
+		  "[series.count: Invalid value: \"\": should be at least 2, "
+		  "series.lastObservedTime: Required value]",
+		  NULL },
+		{ "resource.k8s.io/v1 ResourceClaim", "{spec: {" DEVICE "}}",
+		  "{spec: {" DEVICE
+		  "}, status: {allocation: {devices: {results: [{request: r, driver: a.test, pool: "
+		  "a, device: a, tolerations: [{operator: Exists, value: a}]}]}}}}",
+		  "", "status" },
 		{ "networking.k8s.io/v1 IPAddress", NULL,
 		  "{metadata: {name: 192.0.2.1, generateName: a}, spec: {parentRef: {resource: a, "
 		  "name: a}}}",

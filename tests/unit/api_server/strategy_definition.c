@@ -33,6 +33,16 @@ static const struct strategy_case schemas[] = {
 	{ CRD, NULL, OF("{type: array, items: [{type: string}, {}]}"),
 	  AT_A ".items: Forbidden: items must be a schema object and not an array", NULL },
 	{ CRD, NULL, OF("{$ref: '#/x'}"), AT_A ".$ref: Forbidden: $ref is not supported", NULL },
+	{ CRD, NULL, OF("{$schema: a}"), AT_A ".$schema: Forbidden: $schema is not supported",
+	  NULL },
+	/* An earlier release has stored it. */
+	{ CRD, OF("{$schema: a}"), OF("{$schema: a, description: b}"), "", NULL },
+	{ CRD, NULL,
+	  OF("{type: integer, x-kubernetes-validations: [{rule: self > 1, optionalOldSelf: "
+	     "false}]}"),
+	  AT_A ".x-kubernetes-validations[0].optionalOldSelf: Invalid value: false: may not be set "
+	       "if oldSelf is not used in rule",
+	  NULL },
 	/* Defaults are validated like objects. */
 	{ CRD, NULL,
 	  OF("{type: string, default: b, x-kubernetes-validations: [{rule: self == 'a', message: "

@@ -124,7 +124,7 @@ static void on_finding(void *data, const struct rule_finding *f)
 	} else if (strcmp(member, "fieldPath") == 0) {
 		value = go_quoted(e->arena, BYTES_STR(f->rule->field_path));
 	} else if (strcmp(member, "optionalOldSelf") == 0) {
-		value = "true";
+		value = f->rule->optional_old_self ? "true" : "false";
 	}
 	field_error_add(e, FIELD_ERROR_INVALID, path_child(e->arena, path, member), value, f->text);
 }

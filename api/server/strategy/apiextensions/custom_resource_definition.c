@@ -215,6 +215,17 @@ static void check_deprecation(struct field_errors *e, const char *path, const st
 	}
 }
 
+/* Whether a version that has the schema of version i has the subresource status. */
+static bool schema_has_status(const struct versions *versions, size_t i)
+{
+	for (EACH(j, versions->list)) {
+		if ((j == i || versions->shared[PART_SCHEMA]) &&
+		    value_path(value_at(versions->list, j), "subresources.status") != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* Checks the parts of one version, or those that all versions share. */
 static void check_parts(struct field_errors *e, const struct versions *versions, size_t i,
 			bool shared)
@@ -227,7 +238,7 @@ static void check_parts(struct field_errors *e, const struct versions *versions,
 		check_custom_schema(e,
 				    path_child(e->arena, path_of_part(e, versions, i, PART_SCHEMA),
 					       "openAPIV3Schema"),
-				    schema, value_get(subs, "status") != NULL);
+				    schema, schema_has_status(versions, i));
 	if (versions->shared[PART_SUBRESOURCES] == shared)
 		check_scale(e, path_of_part(e, versions, i, PART_SUBRESOURCES),
 			    value_get(subs, "scale"));
@@ -546,8 +557,9 @@ static void validate_definition_update(const struct value *object, const struct 
 
 	validate_generic_meta_update(value_get(object, "metadata"), value_get(old, "metadata"),
 				     "metadata", e);
-	/* An unchanged spec was validated when it was stored. */
-	if (spec_changes)
+	/* An unchanged spec was validated when it was stored. The stored object is compared with
+	 * itself to find the errors that an earlier release has let pass (verbs/validate.c). */
+	if (spec_changes || object == old)
 		check_spec(e, value_get(object, "spec"));
 	for (size_t i = condition_is(value_get(old, "status"), "Established", "True") ? 0 : 2;
 	     i < ARRAY_SIZE(fixed); i++)

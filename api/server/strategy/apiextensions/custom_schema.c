@@ -42,7 +42,8 @@ static void check_openapi(struct field_errors *e, const struct field_path *path,
 	static const char *const types[] = { "array",  "boolean", "integer", "number",
 					     "object", "string",  NULL };
 	static const char *const unsupported[] = {
-		"id", "additionalItems", "patternProperties", "definitions", "dependencies", "$ref"
+		"id",   "additionalItems", "patternProperties", "definitions", "dependencies",
+		"$ref", "$schema"
 	};
 	const struct value *type = value_get(s, "type"), *items = value_get(s, "items");
 

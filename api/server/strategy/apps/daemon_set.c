@@ -111,9 +111,13 @@ static void set_generation(struct api_request *r, int64_t n)
 	value_set_str(r->a, annotations, GENERATION, arena_printf(r->a, "%lld", (long long)n));
 }
 
-static int64_t read_generation(struct api_request *r)
+/* 0 if it is no number, or too large to be incremented. */
+static int64_t read_generation(struct arena *a, const struct value *object)
 {
-	return atoll(value_cstr(r->a, metadata_annotation(&r->old, GENERATION)));
+	char *end;
+	int64_t n = strtoll(value_cstr(a, metadata_annotation(object, GENERATION)), &end, 10);
+
+	return *end == '\0' && n < INT64_MAX ? n : 0;
 }
 
 /* In Kubernetes the conversion writes the annotation, so the client becomes its field manager. */
@@ -128,19 +132,19 @@ static void write_generation_annotation(struct api_request *r)
 
 static void prepare_daemon_set_create(struct api_request *r)
 {
-	set_generation(r, 1);
+	set_generation(r, max(read_generation(r->a, &r->object), 1));
 }
 
 static void prepare_daemon_set_status(struct api_request *r)
 {
-	set_generation(r, read_generation(r));
+	set_generation(r, read_generation(r->a, &r->old));
 }
 
 static void prepare_daemon_set_update(struct api_request *r)
 {
 	const struct value *pod_template = value_path(&r->object, "spec.template"),
 			   *before = value_path(&r->old, "spec.template");
-	int64_t n = read_generation(r);
+	int64_t n = read_generation(r->a, &r->old);
 
 	gates_drop(r->resource_type, &r->object, &r->old); /* Such fields are no change. */
 	if (!semantic_equal(type_builtin(K8S_CORE_V1_POD_TEMPLATE_SPEC), pod_template, before))

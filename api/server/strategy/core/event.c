@@ -173,7 +173,7 @@ static void validate_new_event_update(const struct value *object, const struct v
 
 	check_old_shape(e, object, &new_names);
 	check_object_meta_update(e, object, old);
-	if (!same_value(e->arena, value_get(object, "series"), value_get(old, "series")))
+	if (!value_equal(e->arena, value_get(object, "series"), value_get(old, "series")))
 		check_series(e, value_get(object, "series"));
 	for (size_t i = 0; i < ARRAY_SIZE(fixed); i++) {
 		const struct value *v = value_get(object, fixed[i].name);

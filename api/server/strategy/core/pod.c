@@ -218,25 +218,41 @@ static void keep_observed_generation(struct arena *a, struct value *to, const st
 		value_take(a, to, old, "observedGeneration");
 }
 
+/* Conditions of one type are paired in their order. */
+static void keep_condition_generations(struct arena *a, const struct value *list,
+				       const struct value *old)
+{
+	struct value by_type = value_object(); /* Lists, with the first condition at the end. */
+
+	for (size_t i = value_count(old); i-- > 0;) {
+		struct bytes type = value_get_bytes(value_at(old, i), "type");
+		struct value *same = value_get_key(&by_type, type);
+
+		if (same == NULL)
+			same = value_set_key(a, &by_type, type, value_list());
+		value_append(a, same, *value_at(old, i));
+	}
+	for (EACH(i, list)) {
+		struct value *c = value_at(list, i);
+		struct value *same = value_get_key(&by_type, value_get_bytes(c, "type"));
+
+		if (value_count(same) == 0)
+			continue;
+		keep_observed_generation(a, c, value_at(same, same->len - 1));
+		value_remove_at(same, same->len - 1);
+	}
+}
+
 static void prepare_pod_status(struct api_request *r)
 {
-	const struct value *old = value_path(&r->old, "status"),
-			   *conditions = value_get(old, "conditions");
-	struct value *status = value_need_object(r->a, &r->object, "status"),
-		     *list = value_get(status, "conditions"), by_type = value_object();
+	const struct value *old = value_get(&r->old, "status");
+	struct value *status = value_need_object(r->a, &r->object, "status");
 
 	if (value_empty(value_get(status, "qosClass")) && value_get(old, "qosClass") != NULL)
 		value_take(r->a, status, old, "qosClass");
 	keep_observed_generation(r->a, status, old);
-	for (size_t i = value_count(conditions); i-- > 0;)
-		value_set_key(r->a, &by_type, value_get_bytes(value_at(conditions, i), "type"),
-			      *value_at(conditions, i));
-	for (EACH(i, list)) {
-		struct value *c = value_at(list, i);
-
-		keep_observed_generation(r->a, c,
-					 value_get_key(&by_type, value_get_bytes(c, "type")));
-	}
+	keep_condition_generations(r->a, value_get(status, "conditions"),
+				   value_get(old, "conditions"));
 	keep_if_absent(r->a, status, old, "resourceClaimStatuses");
 	keep_if_absent(r->a, status, old, "extendedResourceClaimStatus");
 }

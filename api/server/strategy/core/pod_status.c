@@ -72,6 +72,8 @@ static bool can_restart(const struct value *spec, const struct value *container,
 	const struct value *own = value_get(container, "restartPolicy");
 	const struct value *policy = own != NULL ? own : value_get(spec, "restartPolicy");
 
+	if (container == NULL)
+		return false;
 	if (rules_restart(container, code))
 		return true;
 	return value_is(policy, "Always") || (value_is(policy, "OnFailure") && code != 0);

@@ -531,7 +531,8 @@ static struct err *allocate_node_ports(struct allocation *al)
 
 		if (value_integer(value_get(entry, "nodePort")) != 0)
 			continue;
-		if (number == 0)
+		/* Only in a new Service do the protocols of a port get one node port. */
+		if (number == 0 || al->old != NULL)
 			TRY(pick_port(al, &number));
 		value_set(a, &by_port, port, value_int(number));
 		value_set(a, entry, "nodePort", value_int(number));

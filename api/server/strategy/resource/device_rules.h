@@ -20,8 +20,6 @@ void check_request_name(struct field_errors *e, const struct field_path *p, stru
 			const struct value *requests);
 void check_request_names(struct field_errors *e, const struct field_path *p,
 			 const struct value *names, const struct value *requests);
-void check_device_toleration(struct field_errors *e, const struct field_path *p,
-			     const struct value *v);
 void check_device_configuration(struct field_errors *e, const struct field_path *p,
 				const struct value *v);
 

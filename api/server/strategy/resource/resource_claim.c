@@ -158,8 +158,8 @@ static void check_selectors(struct field_errors *e, const struct field_path *p,
 
 /* ---- requests ---- */
 
-void check_device_toleration(struct field_errors *e, const struct field_path *p,
-			     const struct value *v)
+static void check_device_toleration(struct field_errors *e, const struct field_path *p,
+				    const struct value *v)
 {
 	static const char *const operators[] = { "Equal", "Exists", NULL };
 	static const char *const effects[] = { "NoExecute", "NoSchedule", "None", NULL };

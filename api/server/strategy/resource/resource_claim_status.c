@@ -180,13 +180,9 @@ static void check_devices(struct field_errors *e, const struct field_path *p,
 static void check_result(struct field_errors *e, const struct field_path *p, const struct value *v,
 			 const struct value *requests)
 {
-	const struct value *tolerations = value_get(v, "tolerations");
-
 	check_request_name(e, IN(p, "request"), value_get_bytes(v, "request"), requests);
 	check_device_id(e, p, v);
 	check_binding_conditions(e, p, v);
-	for (EACH(i, tolerations))
-		check_device_toleration(e, AT(IN(p, "tolerations"), i), value_at(tolerations, i));
 }
 
 static void check_allocation(struct field_errors *e, const struct field_path *p,
