@@ -2,6 +2,7 @@
 """The accepted differences from kube-apiserver 1.34. Each function matches one, and its text is the reason."""
 import re
 
+import owners
 import trees
 from edits import LIST_KEYS
 from trees import ABSENT
@@ -18,16 +19,20 @@ UNCOMPARED_FIELDS = {
     "ServiceCIDR": [("status", "conditions")],
     "ValidatingAdmissionPolicy": [("status", "typeChecking"), ("status", "observedGeneration")],
 }
+OPTIONAL_KEYS = {"secrets": "name", "conditions": "type"}
+DELIBERATE, BUG, NEWER = "deliberate", "bug of Kubernetes", "changed since 1.34"
 ACCEPTED = []
 
 
-def accept(matches):
-    ACCEPTED.append(matches)
-    return matches
+def accept(group):
+    return lambda matches: ACCEPTED.append((group, matches))
 
 
 def reason_for(difference):
-    return next((matches.__name__.replace("_", " ") for matches in ACCEPTED if matches(difference)), None)
+    for group, matches in ACCEPTED:
+        if matches(difference):
+            return f"{group}: {matches.__name__.replace('_', ' ')}"
+    return None
 
 
 def is_apply(d):
@@ -52,17 +57,94 @@ def values_at(content, field):
     return [value for path, value in trees.walk(content) if ".".join(step for step in path if isinstance(step, str)) == wanted]
 
 
+def is_applier(d, manager):
+    return is_apply(d) and (manager.name, manager.subresource) == (d.request.query["fieldManager"], subresource_of(d))
+
+
+def subresource_of(d):
+    return d.request.path.removeprefix(d.kind.collection + "/").partition("/")[2] if d.request.path != d.kind.collection else ""
+
+
+def is_ignored(d, field):
+    """Whether this write cannot change the field, although Kubernetes 1.34 changes its owners."""
+    if subresource_of(d) == "ephemeralcontainers":
+        return field[:2] != ("f:spec", "f:ephemeralContainers")
+    if subresource_of(d) == "status":
+        return field[0] != "f:status" and (d.kind.is_custom or d.kind.name == "ResourceClaim")
+    return field[0] == "f:status" and (d.kind.name == "ServiceCIDR" or subresource_of(d) == "resize")
+
+
+def is_unchanged(d, manager, field):
+    if manager.api_version != d.kind.api_version and not d.kind.is_custom:  # There, the field may have another name.
+        return all(values_at(d.before, part) == values_at(d.ours.content, part) for part in (field[0][2:], "metadata.annotations"))
+    return owners.values_of(d.before, field) == owners.values_of(d.ours.content, field)
+
+
+def differing_fields(d):
+    """Those with other owners, or with a conflict on one server."""
+    if d.level == "owners":
+        return {owners.spell(field) for _, field in owners.claims(d.ours.owners[0]) ^ owners.claims(d.theirs.owners[0])}
+    return {field for field, _ in d.ours.causes | d.theirs.causes} if 409 in statuses(d) else set()
+
+
+def is_empty_key(list_name, name, value):
+    if value == "":
+        return name in ("protocol", OPTIONAL_KEYS.get(list_name))
+    return value is None and name in (*LIST_KEYS, "protocol", "kind")
+
+
+def is_husk(value):
+    return value is None or (isinstance(value, dict) and value and not any(value.values()))
+
+
+def is_plain_name(value):
+    """Whether it is surely valid as the name of a node, or as labels."""
+    texts = [*value, *value.values()] if isinstance(value, dict) else [value]
+    return all(re.fullmatch(r"[a-z]{1,9}(\.test)?", text or "") for text in texts)
+
+
+def has_keyless_item(content):
+    """In the lists whose key has no default."""
+    for path, item in trees.walk(content):
+        if len(path) > 1 and path[-2] in OPTIONAL_KEYS and not trees.get(item, OPTIONAL_KEYS[path[-2]]):
+            return True
+    return False
+
+
 # ---- Tripod is deliberately different ----
 
-@accept
-def apply_compares_by_meaning(d):
-    """An apply that leaves a field as it is has no conflict there. Kubernetes compares spellings, such as "1000m" and "1"."""
-    if not is_apply(d) or statuses(d) != (200, 409) or not d.theirs.causes:
+@accept(DELIBERATE)
+def unchanged_field_has_no_conflict(d):
+    """Kubernetes compares spellings, such as "1000m" and "1", and some parts that the write then ignores."""
+    if not is_apply(d) or statuses(d) != (200, 409):
         return False
-    return all(value in values_at(d.ours.content, field) for field, _ in d.theirs.causes for value in values_at(d.before, field))
+    conflicts = {field for field, _ in d.theirs.causes}
+    unchanged = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if is_unchanged(d, manager, field)}
+    return conflicts and conflicts <= unchanged
 
 
-@accept
+@accept(DELIBERATE)
+def unchanged_field_keeps_its_owners(d):
+    """Kubernetes moves it to the writer in those cases too, and keeps owners of a map or list that an apply has emptied."""
+    if d.level != "owners" or d.request.method not in ("POST", "PUT", "PATCH"):
+        return False
+    before, ours, theirs = (owners.claims(entries) for entries in (d.owners_before, d.ours.owners[0], d.theirs.owners[0]))
+
+    def is_explained(manager, field):
+        is_kept = ((manager, field) in ours) == ((manager, field) in before)
+        if is_ignored(d, field):
+            return is_kept
+        if not d.before or is_applier(d, manager):  # An applier owns what it has sent, changed or not.
+            return False
+        if is_kept:
+            return is_unchanged(d, manager, field)
+        old, new = owners.values_of(d.before, field), owners.values_of(d.ours.content, field)
+        return is_apply(d) and (manager, field) in theirs and isinstance(trees.get(old, 0), (dict, list)) and not new
+
+    return ours != theirs and all(is_explained(*claim) for claim in ours ^ theirs)
+
+
+@accept(DELIBERATE)
 def generation_needs_a_change(d):
     """Kubernetes also counts changes that it then does not store, which makes controllers work for nothing."""
     if not only_at(d, r"^\.metadata\.generation$") or not d.before:
@@ -73,45 +155,23 @@ def generation_needs_a_change(d):
     return all(d.ours.content["metadata"].get(name) == d.before["metadata"].get(name) for name in ("generation", *counted))
 
 
-@accept
+@accept(DELIBERATE)
 def orphan_dependents_false_is_background(d):
-    """For this deprecated option, Kubernetes answers 202 instead of 200, and deletes a namespace in the foreground."""
-    return trees.get(d.request.body, "orphanDependents") is False and statuses(d) == (200, 202)
+    """As in earlier releases. For this deprecated option, Kubernetes answers 202, and deletes a namespace in the foreground."""
+    if trees.get(d.request.body, "orphanDependents") is not False or statuses(d) != (200, 202):
+        return False
+    paths = [path for path, _, _ in trees.differences(d.ours.content, d.theirs.content)]
+    return not paths or (d.kind.name == "Namespace" and paths == [".metadata.finalizers"])
 
 
-@accept
-def strategic_patch_without_internal_error(d):
-    """Kubernetes fails to merge into a map of lists or objects, or into a list with an item that is null or has no key."""
-    return "strategic" in d.request.media and statuses(d) == (200, 500) and re.search(
-        "data type is not struct|types are not identical|does not contain declared merge key|unable to find api field", d.theirs.message)
-
-
-@accept
-def apply_to_the_scale_of_a_custom_kind(d):
-    """It fails in Kubernetes with an internal error."""
-    return is_apply(d) and d.request.path.endswith("/scale") and statuses(d) == (200, 500) and "invalid group/version" in d.theirs.message
-
-
-@accept
-def apply_does_not_cut_numbers(d):
-    """Kubernetes stores 2147483648 in a field of 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
-    return is_apply(d) and d.ours.status == 500 and d.theirs.is_success and any(value == 2**31 for _, value in trees.walk(d.request.body))
-
-
-@accept
-def new_object_has_no_grace_period(d):
-    """Kubernetes drops deletionGracePeriodSeconds from a new object too, unless an apply creates it."""
-    return is_apply(d) and not d.before and only_at(d, r"^\.metadata\.deletionGracePeriodSeconds$")
-
-
-@accept
+@accept(DELIBERATE)
 def eviction_marks_only_pods_that_it_ends(d):
     """Kubernetes also adds DisruptionTarget if it then refuses the options, or if the pod is terminating for another reason."""
     return (d.request.path.endswith("/eviction") and only_at(d, r"^\.status\.(conditions|phase)") and d.ours.content["status"] == d.before["status"]
             and ("deletionTimestamp" in d.before["metadata"] or "deletionTimestamp" not in d.theirs.content["metadata"]))
 
 
-@accept
+@accept(DELIBERATE)
 def pod_ends_with_one_event(d):
     """Kubernetes first writes the deletion time of a pod that it removes at once, and an eviction's condition before that."""
     def outline(answer):
@@ -125,7 +185,106 @@ def pod_ends_with_one_event(d):
     return d.kind.name == "Pod" and "watch" in d.request.query and outline(d.ours) == outline(d.theirs)
 
 
-@accept
+@accept(DELIBERATE)
+def binding_makes_no_invalid_pod(d):
+    """Kubernetes does not check the node's name, labels and annotations, and then refuses every update of the pod."""
+    if not d.request.path.endswith("/binding") or not d.theirs.is_success:
+        return False
+    if not only_refused_for(d.ours, r"^(target\.name|metadata\.(labels|annotations))$"):
+        return False
+    return not any(is_plain_name(value) for field, _ in d.ours.causes for value in values_at(d.request.body, field))
+
+
+@accept(DELIBERATE)
+def health_of_devices_is_not_checked(d):
+    """A node passes on what device plugins say. A refusal would block the whole status of the pod."""
+    return d.ours.is_success and only_refused_for(d.theirs, r"\.allocatedResourcesStatus")
+
+
+@accept(DELIBERATE)
+def finalize_keeps_metadata(d):
+    """The right to finalize a namespace is none to change its labels, which PodSecurity obeys."""
+    kept = r"^\.?metadata\.(labels|annotations|finalizers|ownerReferences)"
+    return d.request.path.endswith("/finalize") and (only_at(d, kept) or only_refused_for(d.theirs, kept))
+
+
+@accept(DELIBERATE)
+def unused_generate_name(d):
+    """Beside a name it has no effect. The servers differ in the kinds and writes for which they check it all the same."""
+    if not d.before and not trees.get(d.request.body, "metadata", "name"):
+        return False
+    return d.level == "acceptance" and any(only_refused_for(answer, r"^metadata\.generateName$") for answer in (d.ours, d.theirs))
+
+
+@accept(DELIBERATE)
+def empty_key_is_no_key(d):
+    """In a patch of a list, Kubernetes takes null or an empty protocol for a key of its own, although it stores the default."""
+    if not is_apply(d) and "strategic" not in d.request.media:
+        return False
+    members = [(path, value) for path, value in trees.walk(d.request.body) if len(path) > 2 and isinstance(path[-2], int)]
+    lists = [path[-3] for path, value in members if is_empty_key(path[-3], path[-1], value)]
+    if d.level == "object":
+        subjects = [path for path, _, _ in d.places if "generation" not in path]
+    else:
+        subjects = differing_fields(d) or [d.ours.message + d.theirs.message]
+    return subjects and all(any(name in subject for name in lists) for subject in subjects)
+
+
+@accept(DELIBERATE)
+def strategic_null_always_removes(d):
+    """In a new item of a list, and in the selector of a disruption budget, Kubernetes stores "" or "0" for a null in a map."""
+    if "strategic" not in d.request.media or d.level != "object":
+        return False
+    added = [(".".join((place, *map(str, path))), ours, value) for place, ours, theirs in d.places if "generation" not in place
+             for path, value in trees.walk(theirs) if not (value and isinstance(value, dict))]
+    return added and all(ours == ABSENT and value in ("", "0") and None in values_at(d.request.body, field) for field, ours, value in added)
+
+
+@accept(DELIBERATE)
+def apply_leaves_no_husk(d):
+    """An object whose last field an apply gives up is removed. Kubernetes may keep its zeros, or make it a null and refuse that."""
+    if not is_apply(d) or not d.before or not d.ours.is_success:
+        return False
+    if d.level == "object":
+        return all(ours == ABSENT and is_husk(theirs) and not values_at(d.request.body, path) for path, ours, theirs in d.places)
+    fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
+    return '"null"' in d.theirs.message and all(values_at(d.before, field) and not values_at(d.request.body, field) for field in fields)
+
+
+@accept(DELIBERATE)
+def overhead_is_rounded(d):
+    """Both servers round the overhead of a pod up to thousandths. It must equal that of its RuntimeClass."""
+    return d.kind.name == "RuntimeClass" and only_at(d, r"^\.overhead\.podFixed\.") and all(place[1:] == ("1m", "100u") for place in d.places)
+
+
+# ---- Kubernetes fails, or contradicts itself ----
+
+@accept(BUG)
+def strategic_patch_without_internal_error(d):
+    """Kubernetes fails to merge into a map of lists or objects, or into a list with an item that is null or has no key."""
+    return "strategic" in d.request.media and statuses(d) == (200, 500) and re.search(
+        "data type is not struct|types are not identical|does not contain declared merge key|unable to find api field", d.theirs.message)
+
+
+@accept(BUG)
+def apply_to_the_scale_of_a_custom_kind(d):
+    """It fails in Kubernetes with an internal error."""
+    return is_apply(d) and d.request.path.endswith("/scale") and statuses(d) == (200, 500) and "invalid group/version" in d.theirs.message
+
+
+@accept(BUG)
+def apply_does_not_cut_numbers(d):
+    """Kubernetes stores 2147483648 in a field of 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
+    return is_apply(d) and d.ours.status == 500 and d.theirs.is_success and any(value == 2**31 for _, value in trees.walk(d.request.body))
+
+
+@accept(BUG)
+def new_object_has_no_grace_period(d):
+    """Kubernetes drops deletionGracePeriodSeconds from a new object too, unless an apply creates it."""
+    return is_apply(d) and not d.before and only_at(d, r"^\.metadata\.deletionGracePeriodSeconds$")
+
+
+@accept(BUG)
 def resize_keeps_claims(d):
     """Kubernetes overlooks claims when it compares: it refuses every resize of a container that has some, and lets one add them."""
     if not d.request.path.endswith("/resize") or d.level != "acceptance":
@@ -135,32 +294,7 @@ def resize_keeps_claims(d):
     return has_claims and any(only_refused_for(answer, r"^spec(\.initContainers\[\d+\])?$") for answer in (d.ours, d.theirs))
 
 
-@accept
-def health_of_devices_is_not_checked(d):
-    """A node passes on what device plugins say. A refusal would block the whole status of the pod."""
-    return d.ours.is_success and only_refused_for(d.theirs, r"\.allocatedResourcesStatus")
-
-
-@accept
-def protocols_share_a_node_port(d):
-    """Ports of one number get one node port. Kubernetes does that only in a new Service."""
-    if not d.before or not only_at(d, r"[nN]odePort$"):
-        return False
-    ours, theirs = ({(port["port"], port.get("nodePort")) for port in answer.content["spec"]["ports"]} for answer in (d.ours, d.theirs))
-    return len(ours) < len(theirs)
-
-
-@accept
-def null_as_a_key_is_no_key(d):
-    """In a patch of a list, Kubernetes takes it for a key of its own, and so adds or orders the item differently."""
-    lists = [path[-3] for path, value in trees.walk(d.request.body)
-             if value is None and len(path) > 2 and isinstance(path[-2], int) and path[-1] in (*LIST_KEYS, "protocol", "kind")]
-    if not lists or not (is_apply(d) or "strategic" in d.request.media):
-        return False
-    return any(name in f"{d.places} {d.ours.message} {d.theirs.message}" for name in lists)
-
-
-@accept
+@accept(BUG)
 def empty_is_the_same_as_absent(d):
     """Kubernetes stores no empty map or list, yet for a few immutable fields it takes one for a change."""
     if not d.before or not d.ours.is_success or not only_refused_for(d.theirs, "^(parameters|data|binaryData)$"):
@@ -168,7 +302,7 @@ def empty_is_the_same_as_absent(d):
     return not any(content.get(field) for field, _ in d.theirs.causes for content in (d.before, d.ours.content))
 
 
-@accept
+@accept(BUG)
 def free_form_json_compares_by_meaning(d):
     """Kubernetes compares its bytes, so that another order of keys changes an immutable field."""
     if not d.before or not d.ours.is_success or not only_refused_for(d.theirs, r"^(spec|data|status\.allocation)$"):
@@ -177,83 +311,80 @@ def free_form_json_compares_by_meaning(d):
     return has_json and all(values_at(d.before, field) == values_at(d.ours.content, field) for field, _ in d.theirs.causes)
 
 
-@accept
-def whole_number_is_an_integer(d):
-    """Both store 0.0 as 0, which both refuse for a fractional multipleOf. Kubernetes checks it before it is stored."""
-    return d.theirs.is_success and only_refused_for(d.ours, r"^spec\.ratio$") and d.theirs.content["spec"]["ratio"] == 0
-
-
-@accept
-def apply_leaves_no_husk(d):
-    """An object whose last field an apply gives up is removed. Kubernetes may keep its zeros, or make it a null and refuse that."""
-    if not is_apply(d) or not d.before or not d.ours.is_success:
+@accept(BUG)
+def custom_object_is_checked_as_stored(d):
+    """Kubernetes checks it before it drops an applied null or turns 0.0 into 0, and so stores an object that it would refuse."""
+    if not d.kind.is_custom or not d.theirs.is_success or d.ours.status != 422:
         return False
-    if d.level == "object":
-        return all(ours == ABSENT and isinstance(theirs, dict) and theirs and not any(theirs.values()) for _, ours, theirs in d.places)
-    fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
-    return '"null"' in d.theirs.message and all(values_at(d.before, field) and not values_at(d.request.body, field) for field in fields)
+    if only_refused_for(d.ours, r"^spec\.ratio$"):
+        return d.theirs.content["spec"]["ratio"] == 0
+    causes = [(field, reason) for field, reason in d.ours.causes if field != "<nil>"]
+    return is_apply(d) and causes and all(reason == "FieldValueRequired" and None in values_at(d.request.body, field) for field, reason in causes)
 
 
-@accept
-def unused_generate_name(d):
-    """Beside a name it has no effect. The servers differ in the kinds and writes for which they check it all the same."""
-    if not d.before and not trees.get(d.request.body, "metadata", "name"):
-        return False
-    return d.level == "acceptance" and any(only_refused_for(answer, r"^metadata\.generateName$") for answer in (d.ours, d.theirs))
-
-
-@accept
+@accept(BUG)
 def disabled_field_of_a_status(d):
     """Tripod drops the fields of a feature that is off everywhere. Kubernetes forgets this one."""
     return only_at(d, r"Statuses\[\d+\]\.stopSignal$")
 
 
-@accept
+@accept(BUG)
 def partial_metadata_is_complete(d):
     """There, Kubernetes omits the annotations that stand for internal fields."""
     return "PartialObjectMetadata" in d.request.accept and d.level == "object" and all(
         theirs == ABSENT and re.search(r"daemonset\.template\.generation|autoscaling\.alpha", f"{path}{ours}") for path, ours, theirs in d.places)
 
 
-@accept
-def finalize_keeps_metadata(d):
-    """The right to finalize a namespace is none to change its labels, which PodSecurity obeys."""
-    kept = r"^\.?metadata\.(labels|annotations|finalizers|ownerReferences)"
-    return d.request.path.endswith("/finalize") and (only_at(d, kept) or only_refused_for(d.theirs, kept))
-
-
-@accept
+@accept(BUG)
 def second_cpu_target_is_kept(d):
     """In autoscaling/v1, Kubernetes loses all targets for the utilization of CPU but the first."""
     second = '"resource":{"name":"cpu","targetAverageUtilization"'
     return only_at(d, r"\.annotations") and all(second in str(ours) and second not in str(theirs) for _, ours, theirs in d.places)
 
 
-@accept
-def order_of_metrics(d):
-    """It has no meaning. A write in autoscaling/v1 puts the CPU last; in Tripod, so does a write of the status."""
-    if d.request.method != "GET" or not only_at(d, r"^\.spec\.metrics\["):
-        return False
-    ours, theirs = (answer.content["spec"]["metrics"] for answer in (d.ours, d.theirs))
-    return len(ours) == len(theirs) and all(ours.count(metric) == theirs.count(metric) for metric in ours)
-
-
-@accept
+@accept(BUG)
 def dry_delete_answers_like_a_real_one(d):
     """If it would drop the last finalizer, Kubernetes answers with an empty object."""
     return (d.request.method == "DELETE" and trees.get(d.request.body, "dryRun") and d.level == "object"
             and d.theirs.content["kind"] != "Status" and not trees.get(d.theirs.content, "metadata", "name"))
 
 
-@accept
+@accept(BUG)
 def external_name_has_no_traffic_policy(d):
     """Kubernetes stores one, and hides it in all answers but those of the status."""
-    return only_at(d, r"^\.spec\.internalTrafficPolicy$") and d.request.path.endswith("/status") and d.before["spec"]["type"] == "ExternalName"
+    if trees.get(d.before, "spec", "type") != "ExternalName":
+        return False
+    return only_at(d, r"^\.spec\.internalTrafficPolicy$") or differing_fields(d) == {".spec.internalTrafficPolicy"}
+
+
+@accept(BUG)
+def owners_outlast_an_unfit_value(d):
+    """Kubernetes drops all managedFields if an item lacks its key, and then fails every apply."""
+    if d.level == "owners":
+        return d.theirs.owners == [{}] and (has_keyless_item(d.request.body) or has_keyless_item(d.before) or has_keyless_item(d.ours.content))
+    return is_apply(d) and statuses(d) == (200, 500) and "omits" in d.theirs.message and has_keyless_item(d.before)
+
+
+@accept(BUG)
+def template_generation_is_not_parsed(d):
+    """The server sets this annotation of a DaemonSet. Kubernetes fails to convert the object if it is no number."""
+    return (d.kind.name == "DaemonSet" and d.ours.is_success and "strconv.ParseInt" in d.theirs.message
+            and "deprecated.daemonset.template.generation" in str(d.request.body))
+
+
+@accept(BUG)
+def selectable_fields_find_their_schema(d):
+    """Kubernetes misses the schema if all versions have the same schema or the same selectable fields, but not both."""
+    if not d.ours.is_success or not only_refused_for(d.theirs, r"\.selectableFields$"):
+        return False
+    versions = d.ours.content["spec"]["versions"]
+    same_schema, same_fields = (all(version.get(part) == versions[0].get(part) for version in versions) for part in ("schema", "selectableFields"))
+    return same_schema != same_fields
 
 
 # ---- Kubernetes has changed since 1.34 ----
 
-@accept
+@accept(NEWER)
 def applied_empty_value_stays(d):
     """If an apply empties a map or list, 1.34 turns it into null or removes it."""
     empty = [path for path, value in trees.walk(d.request.body) if value in ({}, [])]
@@ -269,7 +400,7 @@ def applied_empty_value_stays(d):
     return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
 
 
-@accept
+@accept(NEWER)
 def resources_of_a_suspended_job(d):
     """They can be changed now."""
     if d.kind.name != "Job" or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.template$") or not d.before["spec"]["suspend"]:
@@ -278,7 +409,20 @@ def resources_of_a_suspended_job(d):
     return changes and all(".resources" in path for path in changes)
 
 
-@accept
+@accept(NEWER)
+def nobody_owns_absent_devices(d):
+    """1.34 writes a null in their place."""
+    return d.kind.name == "ResourceSlice" and differing_fields(d) == {".spec.devices"} and d.ours.is_success and not d.ours.content["spec"]["devices"]
+
+
+@accept(NEWER)
+def sidecar_has_restart_rules(d):
+    """They came with RestartAllContainers."""
+    return (d.ours.is_success and only_refused_for(d.theirs, r"\.initContainers\[\d+\]\.restartPolicyRules$")
+            and all(reason == "FieldValueForbidden" for _, reason in d.theirs.causes))
+
+
+@accept(NEWER)
 def counters_have_slices_of_their_own(d):
     """A ResourceSlice now has either devices or shared counters, so devices name counters of other slices."""
     if d.kind.name != "ResourceSlice" or d.level != "acceptance":

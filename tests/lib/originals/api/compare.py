@@ -17,7 +17,7 @@ from pair import Difference, Pair
 from script import check, exit_status
 from story import Story
 
-FAILING_LEVELS = ("acceptance", "object")  # The others are counted.
+FAILING_LEVELS = ("acceptance", "object", "owners")  # Differences between refusals are only counted.
 NAMED_BY_CONTENT = (*STANDING, "IPAddress")
 
 
@@ -46,15 +46,14 @@ def record(log, name, level, difference, requests=()):
     row = {"story": name, "level": level, "kind": difference.kind.name, "places": difference.places, "tripod": difference.ours.message,
            "kubernetes": difference.theirs.message, "request": vars(difference.request), "before": difference.before,
            "answers": [difference.ours.content, difference.theirs.content],
+           "owners": [difference.owners_before, difference.ours.owners, difference.theirs.owners],
            "requests": [vars(request) for request in requests]}
     print(json.dumps(row), file=log, flush=True)
 
 
 def classify(catalog, name, difference):
     if reason := accepted.reason_for(difference):
-        return f"accepted: {reason}"
-    if difference.level not in FAILING_LEVELS:
-        return f"other {difference.level}"
+        return f"accepted, {reason}"
     # kube-apiserver admits by caches that lag, and some of its results depend on the order of a map.
     _, again = play(catalog, name)
     if again is None or accepted.reason_for(again):
@@ -90,7 +89,6 @@ def main():
         check(f"api.same_{level}", not stories[level], f"STORIES='{' '.join(stories[level])}'")
     if not chosen:
         check("api.many_writes_are_accepted", counts["accepted writes"] > counts["writes"] / 3, counts)
-        check("api.few_writes_have_other_owners", len(stories["other owners"]) <= 10 + counts["writes"] / 100, stories["other owners"])
         check("api.few_differences_are_by_chance", len(stories["not repeated"]) <= 3 + counts["writes"] / 5000, stories["not repeated"])
     return exit_status()
 

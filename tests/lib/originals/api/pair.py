@@ -5,13 +5,12 @@ import dataclasses
 import json
 
 import accepted
+import owners
 import trees
 import wire
 from aliases import Aliases, compact
 from catalog import STANDING
 from servers import JSON, MERGE, Request
-
-SERVERS_MANAGERS = ("kube-apiserver", "validatingadmissionpolicy-status")
 
 
 @dataclasses.dataclass
@@ -41,27 +40,17 @@ class Difference(Exception):
     kind: object
     request: Request
     before: dict  # The stored object.
+    owners_before: dict
     ours: Answer
     theirs: Answer
     places: list  # Of trees.differences.
-
-
-def take_owners(content):
-    """Entries are sorted by their times, so their order is not compared."""
-    owners = {}
-    for entry in (content.get("metadata") or {}).pop("managedFields", None) or ():
-        if entry.get("manager") not in SERVERS_MANAGERS:
-            name = " ".join(entry.get(key, "") for key in ("manager", "operation", "apiVersion", "subresource"))
-            owners[name] = entry.get("fieldsV1")
-            (trees.get(owners[name], "f:spec") or {}).pop("f:preventPodSchedulingIfMissing", None)  # A newer default.
-    return owners
 
 
 class Pair:
     def __init__(self, servers, kind):
         self.servers, self.kind = servers, kind
         self.aliases = [Aliases(), Aliases()]
-        self.stored = None
+        self.stored, self.stored_owners = None, {}
         self.requests = []
         self.counts = collections.Counter()
         self.refusals = []  # Differences between two refusals. The story goes on after them.
@@ -79,7 +68,7 @@ class Pair:
                 item["spec"].setdefault("devices", None)
             for *parents, name in accepted.UNCOMPARED_FIELDS.get(self.kind.name, ()):
                 (trees.get(item, *parents) or {}).pop(name, None)
-        return Answer(status, content, [take_owners(item) for item in objects], text)
+        return Answer(status, content, [owners.take(item) for item in objects], text)
 
     def send(self, side, request):
         body = b"" if request.body is None else self.aliases[side].reveal(compact(request.body)).encode()
@@ -102,7 +91,8 @@ class Pair:
 
     def compare(self, request, ours, theirs):
         def difference(level, our_part, their_part):
-            return Difference(level, self.kind, request, self.stored, ours, theirs, list(trees.differences(our_part, their_part)))
+            places = list(trees.differences(our_part, their_part))
+            return Difference(level, self.kind, request, self.stored, self.stored_owners, ours, theirs, places)
 
         if ours.status != theirs.status and (ours.is_success or theirs.is_success):
             raise difference("acceptance", ours.status, theirs.status)
@@ -139,6 +129,7 @@ class Pair:
         for aliases, answer in zip(self.aliases, (ours, theirs)):
             aliases.remember(answer.text)
         self.stored = theirs.content if theirs.is_success else None
+        self.stored_owners = theirs.owners[0]
 
     def write(self, path, request):
         """Returns whether the write has taken effect on the object of this path."""
