@@ -219,7 +219,7 @@ bool managed_change_for(struct managed_change *c, const struct managed_entry *e,
 			return true;
 		}
 	}
-	if (!managed_knows_version(c->type, e->api_version))
+	if (c->versions == NULL && !managed_knows_version(c->type, e->api_version))
 		return false;
 	to = schema_type_gvk(e->api_version, BYTES_STR(type_name(c->type)));
 	if (c->versions != NULL || to.message != NULL)

@@ -298,7 +298,9 @@ static struct type type_of_entry(const struct apply *p, const struct managed_ent
 /* The type of the apply itself if no manager uses another. */
 static struct type find_other_version(const struct apply *p)
 {
-	for (size_t i = 0; i < p->entries.count && !type_is_custom(p->type); i++) {
+	if (type_is_custom(p->type) || p->update->versions != NULL)
+		return p->type;
+	for (size_t i = 0; i < p->entries.count; i++) {
 		const struct managed_entry *e = &p->entries.items[i];
 
 		if (e->set != NULL && !bytes_eq(e->api_version, p->writer.api_version))
@@ -509,7 +511,7 @@ struct err *managed_fields_apply(struct arena *a, struct type t, const struct va
 	if (live != NULL && p.entries.count == 0)
 		adopt_fields(&p);
 	for (size_t i = 0; i < p.entries.count; i++) {
-		if (!managed_knows_version(t, p.entries.items[i].api_version))
+		if (u.versions == NULL && !managed_knows_version(t, p.entries.items[i].api_version))
 			p.entries.items[i].set = NULL;
 	}
 	return run_apply(&p, force, ret);

@@ -791,7 +791,7 @@ TEST(custom, apply_accepts_unknown_fields_where_the_schema_is_open)
 
 		CHECK_INT(e != NULL, rows[i].want == NULL);
 		if (rows[i].want != NULL) {
-			CHECK_OK(custom_normalize_applied(&a, c, &v));
+			CHECK_OK(custom_normalize(&a, c, &v, NULL));
 			json_write(&got, value_get(&v, "spec"));
 			CHECK_STR(arena_text(&a, buf_bytes(&got)), rows[i].want);
 		}
