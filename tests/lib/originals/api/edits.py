@@ -6,11 +6,12 @@ import trees
 from schemas import NUMBERS, SET_BY_SERVERS, WORDS
 
 Edit = collections.namedtuple("Edit", "op path value")  # As in a JSON patch.
-WEIGHTS = {"add": 60, "invent": 25, "odd": 20, "drop": 15, "null": 6, "empty": 8, "repeat": 12, "reverse": 12, "mistype": 1, "unknown": 2}
+WEIGHTS = {"add": 60, "invent": 25, "odd": 20, "drop": 15, "null": 6, "empty": 8, "repeat": 12, "reverse": 12, "mistype": 1, "unknown": 2,
+           "switch": 120}
 IDENTITY = [("apiVersion",), ("kind",), ("metadata", "name")]
 FIXED = {*IDENTITY, *(("metadata", name) for name in ("namespace", *SET_BY_SERVERS))}
 LIST_KEYS = ("name", "containerPort", "port", "mountPath", "ip", "topologyKey", "type", "uid")
-ATTEMPTS = 50
+ATTEMPTS = 90
 
 
 def propose(chance, schemas, schema, path, value):
@@ -26,6 +27,8 @@ def propose(chance, schemas, schema, path, value):
             return Edit("add", (*path, "unknown"), "a")
         case "invent", _:
             return Edit("replace", path, schemas.invent(chance, schema, field))
+        case "switch", str() if others := [option for option in schema.get("enum", ()) if option != value]:
+            return Edit("replace", path, chance.choice(others))  # Only a valid value shows whether a field may change.
         case "odd", bool():
             return Edit("replace", path, not value)
         case "odd", str():
