@@ -227,6 +227,8 @@ static struct side side_of_field(struct type t, const struct schema_field *f, co
 /* For a field that Go writes even if it is not set. */
 static bool is_zero(const struct schema_field *f, const struct value *v)
 {
+	if (f != NULL && f->type == FIELD_RAW && f->shape == SHAPE_SINGLE)
+		return v->type == VALUE_NULL;
 	if (f != NULL && f->type == FIELD_QUANTITY && value_is(v, "0"))
 		return true;
 	if (f != NULL && f->type == FIELD_DURATION && value_is(v, "0s"))

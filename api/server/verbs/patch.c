@@ -353,6 +353,8 @@ static struct err *apply_configuration(struct api_request *r, const struct value
 	TRY(ownership_apply(r, r->type, before, &applied, ret));
 	if (type_is_custom(r->type)) {
 		TRY(check_nulls(r, before, ret));
+		if (strcmp(r->at.subresource, "status") == 0) /* It ignores the applied spec. */
+			value_take(r->a, ret, before, "spec");
 		TRY(codec_normalize(r->a, r->type, ret, NULL));
 	}
 	TRY(api_check_names(r, ret));

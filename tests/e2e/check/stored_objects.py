@@ -25,9 +25,9 @@ class Object:
     def path(self):
         return f"/{'apis' if '/' in self.version else 'api'}/{self.version}/{self.collection}/{self.name}"
 
-    def apply(self, metadata=None, force=True, **content):
+    def apply(self, metadata=None, below="", force=True, **content):
         body = {"apiVersion": self.version, "kind": self.kind, "metadata": {"name": self.name, **(metadata or {})}, **content}
-        return api.request("PATCH", f"{self.path}?fieldManager=user&force={force}", body, Content_Type="application/apply-patch+yaml")
+        return api.request("PATCH", f"{self.path}{below}?fieldManager=user&force={force}", body, Content_Type="application/apply-patch+yaml")
 
     def patch(self, below="", **content):
         return api.request("PATCH", self.path + below, content, Content_Type="application/merge-patch+json")
@@ -97,6 +97,7 @@ def check_custom_objects():
     check("pruned_field_is_owned", fields["f:bare"] == {"f:a": {}}, fields)
     check("null_takes_only_the_members_of_an_object", fields["f:free"] == {"f:a": {}}, fields)
     check("scale_spares_a_version_without_one", "f:size" in fields, fields)
+    stores("applied_status_ignores_the_spec", thing.apply(below="/status", spec={"inner": {"kind": None}}, status={"a": 1}), "status.a", 1)
     must(thing.patch(metadata={"generateName": "a"}))
     stores("applied_null_in_metadata", thing.apply(metadata={"generateName": None, "creationTimestamp": None}), "metadata.generateName", None)
 
@@ -111,6 +112,8 @@ def check_owners():
 
     runtime = api.request("POST", "/apis/node.k8s.io/v1/runtimeclasses?fieldManager=user", {"metadata": {"name": "zero"}, "handler": "0"})
     check("text_0_is_owned", owned(runtime) == [{"f:handler": {}}], runtime.body)
+    revision = api.request("POST", "/apis/apps/v1/namespaces/default/controllerrevisions?fieldManager=user", {"metadata": {"name": "a"}, "data": {}})
+    check("empty_json_is_owned", owned(revision) == [{"f:data": {}}], revision.body)
 
     event = create("v1", "Event", involvedObject={"namespace": "default"})
     event.version = "events.k8s.io/v1"
