@@ -138,8 +138,9 @@ def unchanged_field_keeps_its_owners(d):
             return False
         if is_kept:
             return is_unchanged(d, manager, field)
-        old, new = owners.values_of(d.before, field), owners.values_of(d.ours.content, field)
-        return is_apply(d) and (manager, field) in theirs and isinstance(trees.get(old, 0), (dict, list)) and not new
+        is_emptied = not any(other[:len(field)] == field for _, other in ours)
+        had_content = any(other[:len(field)] == field != other for _, other in before)
+        return is_apply(d) and (manager, field) in theirs and had_content and is_emptied
 
     return ours != theirs and all(is_explained(*claim) for claim in ours ^ theirs)
 
@@ -206,6 +207,19 @@ def finalize_keeps_metadata(d):
     """The right to finalize a namespace is none to change its labels, which PodSecurity obeys."""
     kept = r"^\.?metadata\.(labels|annotations|finalizers|ownerReferences)"
     return d.request.path.endswith("/finalize") and (only_at(d, kept) or only_refused_for(d.theirs, kept))
+
+
+@accept(DELIBERATE)
+def stored_error_refuses_no_update(d):
+    """Kubernetes refuses the unchanged spec of a pod that a Binding has made static, or an unchanged one with free-form members."""
+    if not d.before or statuses(d) != (200, 422):
+        return False
+    old, new = d.before.get("spec"), d.ours.content.get("spec")
+    if d.kind.name == "Pod":
+        return old == new and only_refused_for(d.theirs, r"^\[\]$") and "static pods do not support resource claims" in d.theirs.message
+    if d.kind.name != "Thing" or not (trees.get(old, "free") or trees.get(old, "inner")) or not only_refused_for(d.theirs, "^(spec|<nil>)"):
+        return False
+    return new.get("replicas", 0) == old.get("size") if subresource_of(d) == "scale" else old == new
 
 
 @accept(DELIBERATE)
@@ -416,6 +430,15 @@ def sidecar_has_restart_rules(d):
     """They came with RestartAllContainers."""
     return (d.ours.is_success and only_refused_for(d.theirs, r"\.initContainers\[\d+\]\.restartPolicyRules$")
             and all(reason == "FieldValueForbidden" for _, reason in d.theirs.causes))
+
+
+@accept(NEWER)
+def resize_adds_only_cpu_and_memory(d):
+    """1.34 overlooks other resources if the container had no limits or no requests."""
+    if subresource_of(d) != "resize" or not d.theirs.is_success or not only_refused_for(d.ours, r"^spec(\.initContainers\[\d+\])?$"):
+        return False
+    changes = trees.differences(d.before["spec"], d.theirs.content["spec"])
+    return any(path.endswith((".limits", ".requests")) and old == ABSENT and new.keys() - {"cpu", "memory"} for path, old, new in changes)
 
 
 @accept(NEWER)
