@@ -442,3 +442,9 @@ struct err *convert_value(struct arena *a, struct type from, struct type to, str
 	/* Values from annotations are not canonical yet. */
 	return codec_normalize(a, to, v, NULL);
 }
+
+void convert_there_and_back(struct arena *a, struct type t, struct type stored, struct value *v)
+{
+	err_free(convert_value(a, t, stored, v));
+	err_free(convert_value(a, stored, t, v));
+}

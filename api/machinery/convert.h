@@ -19,5 +19,7 @@ void convert_drop_annotations(struct value *autoscaler);
 /* Does nothing for equal types. ERR_UNIMPLEMENTED: no such conversion. */
 struct err *convert_value(struct arena *a, struct type from, struct type to,
 			  struct value *v) MUST_CHECK;
+/* Leaves of an object of type t what a reader gets if it is stored as `stored`. */
+void convert_there_and_back(struct arena *a, struct type t, struct type stored, struct value *v);
 
 #endif

@@ -301,6 +301,10 @@ static bool is_same(struct arena *a, const struct apply_schema *p, struct side l
 	if ((p->form == APPLY_LIST || p->form == APPLY_MAP) && l.v->type == r.v->type &&
 	    (l.v->type == VALUE_LIST) == (p->form == APPLY_LIST))
 		return are_elements_same(a, p, l.v, r.v);
+	/* `items` and `additionalProperties` of a schema have the type of that schema. */
+	if (l.v->type == VALUE_OBJECT && r.v->type == VALUE_OBJECT && p->form == APPLY_LEAF &&
+	    (p->field->type == FIELD_SCHEMA_OR_ARRAY || p->field->type == FIELD_SCHEMA_OR_BOOL))
+		return are_structs_same(a, p, l.v, r.v);
 	return value_equal(a, l.v, r.v);
 }
 

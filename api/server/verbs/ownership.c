@@ -7,6 +7,7 @@
  */
 #include "api/server/verbs/ownership.h"
 
+#include "api/machinery/convert.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/server/webhook/conversion.h"
@@ -73,8 +74,19 @@ struct err *ownership_update_of(struct api_request *r, struct type t, const stru
 
 struct err *ownership_update(struct api_request *r)
 {
-	return ownership_update_of(r, r->resource_type, r->old.type == VALUE_NULL ? NULL : &r->old,
-				   &r->object);
+	const struct value *old = r->old.type == VALUE_NULL ? NULL : &r->old;
+	struct value shown;
+
+	if (!type_eq(r->resource_type, type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER)))
+		return ownership_update_of(r, r->resource_type, old, &r->object);
+	/* The writer also owns the annotations that follow from its fields. */
+	shown = value_copy(r->a, &r->object);
+	convert_there_and_back(r->a, r->resource_type, kind_storage_type(r->schema, r->kind),
+			       &shown);
+	TRY(ownership_update_of(r, r->resource_type, old, &shown));
+	value_take(r->a, value_need_object(r->a, &r->object, "metadata"),
+		   value_get(&shown, "metadata"), "managedFields");
+	return NULL;
 }
 
 struct err *ownership_apply(struct api_request *r, struct type t, const struct value *live,

@@ -326,7 +326,7 @@ static struct err *check_nulls(struct api_request *r, const struct value *before
 	/* What the write does not change is not checked. */
 	if (strcmp(r->at.subresource, "status") == 0) {
 		v = value_copy(&scratch, before);
-		if (!value_empty(value_get(merged, "status")))
+		if (value_get(merged, "status") != NULL)
 			value_set(&scratch, &v, "status",
 				  value_copy(&scratch, value_get(merged, "status")));
 	} else if ((r->kind->flags & KIND_STATUS) != 0) {

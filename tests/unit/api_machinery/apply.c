@@ -104,6 +104,8 @@ TEST(apply, differences_between_objects)
 		  "{\"f:containers\":{\"k:{\\\"name\\\":\\\"c\\\"}\":{\".\":{},\"f:image\":{},\"f:"
 		  "name\":{},\"f:resources\":{}}}}",
 		  "{}" },
+		{ K8S_APIEXTENSIONS_V1_JSON_SCHEMA_PROPS, "{\"items\":{}}",
+		  "{\"items\":{\"nullable\":false}}", "{}", "{}", "{}" },
 		/* Nobody owns the order of a list with keys. */
 		{ K8S_CORE_V1_POD_SPEC, "{\"containers\":[{\"name\":\"a\"},{\"name\":\"b\"}]}",
 		  "{\"containers\":[{\"name\":\"b\"},{\"name\":\"a\"}]}", "{}", "{}", "{}" },

@@ -316,17 +316,11 @@ static void validate_autoscaler_status(const struct value *object, const struct 
 	check_not_negative(e, ROOT("status"), value_get(object, "status"), "desiredReplicas");
 }
 
-/* Gives the annotations of v1 the form in which they will be read. In v2 they mean nothing. */
-static void settle_annotations(struct api_request *r)
+/* They mean nothing in v2. */
+static void drop_annotations_of_v1(struct api_request *r)
 {
-	const struct type v2 = type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER);
-
-	if (type_eq(r->resource_type, v2)) {
+	if (type_eq(r->resource_type, type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER)))
 		convert_drop_annotations(&r->object);
-		return;
-	}
-	r->object = convert_to_v2(r->a, &r->object);
-	err_free(convert_value(r->a, v2, r->resource_type, &r->object));
 }
 
 /* In autoscaling/v1, parts of spec and status are annotations. They are reset with the rest. */
@@ -344,21 +338,29 @@ static void keep_status(struct api_request *r)
 {
 	restore_annotation(r, AUTOSCALER_CURRENT_METRICS);
 	restore_annotation(r, AUTOSCALER_CONDITIONS);
-	settle_annotations(r);
+	drop_annotations_of_v1(r);
 }
 
 static void keep_spec(struct api_request *r)
 {
 	restore_annotation(r, AUTOSCALER_METRICS);
 	restore_annotation(r, AUTOSCALER_BEHAVIOR);
-	settle_annotations(r);
+	drop_annotations_of_v1(r);
+}
+
+/* The answer shows the annotations of v1 as they will be read. */
+static void prepare_autoscaler_create(struct api_request *r)
+{
+	keep_status(r);
+	convert_there_and_back(r->a, r->resource_type, kind_storage_type(r->schema, r->kind),
+			       &r->object);
 }
 
 const struct strategy autoscaler_strategy = {
 	.group = "autoscaling",
 	.kind = "HorizontalPodAutoscaler",
-	.complete = settle_annotations,
-	.prepare_create = keep_status,
+	.complete = drop_annotations_of_v1,
+	.prepare_create = prepare_autoscaler_create,
 	.prepare_update = keep_status,
 	.prepare_status = keep_spec,
 	.validate = validate_autoscaler,
