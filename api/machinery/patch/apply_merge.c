@@ -131,11 +131,13 @@ static struct value merge_values(struct arena *a, const struct apply_schema *p,
 {
 	bool objects = l->type == VALUE_OBJECT && r->type == VALUE_OBJECT;
 	bool lists = l->type == VALUE_LIST && r->type == VALUE_LIST;
+	bool is_leaf = p->atomic || p->form == APPLY_LEAF ||
+		       (p->form == APPLY_ANY && l->type == VALUE_LIST);
 
 	/* null is not an empty container: fields of other managers stay. */
-	if (r->type == VALUE_NULL && !p->atomic && p->form != APPLY_LEAF && value_count(l) > 0)
+	if (r->type == VALUE_NULL && !is_leaf && value_count(l) > 0)
 		return value_copy(a, l);
-	if (p->atomic || p->form == APPLY_LEAF || (value_count(l) == 0 && value_count(r) == 0))
+	if (is_leaf || (value_count(l) == 0 && value_count(r) == 0))
 		return value_copy(a, r);
 	if (objects && p->form != APPLY_LIST)
 		return merge_members(a, p, l, r);
