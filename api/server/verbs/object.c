@@ -210,6 +210,8 @@ static void restore_except(struct api_request *r, const char *except)
 	r->object = kept;
 }
 
+#define WHOLE_META META_FOR_STATUS " generateName deletionGracePeriodSeconds"
+
 /*
  * Metadata that a status update restores in addition. Most kinds accept labels and annotations with
  * the status, because their strategy only restores the spec. Newer kinds use
@@ -224,8 +226,8 @@ static const struct {
 	{ "networking.k8s.io", "servicecidrs", META_FOR_STATUS },
 	{ "storage.k8s.io", "volumeattachments", META_FOR_STATUS },
 	{ "storagemigration.k8s.io", "storageversionmigrations", META_FOR_STATUS },
-	{ "flowcontrol.apiserver.k8s.io", "flowschemas", META_FOR_STATUS },
-	{ "flowcontrol.apiserver.k8s.io", "prioritylevelconfigurations", META_FOR_STATUS },
+	{ "flowcontrol.apiserver.k8s.io", "flowschemas", WHOLE_META },
+	{ "flowcontrol.apiserver.k8s.io", "prioritylevelconfigurations", WHOLE_META },
 	{ "admissionregistration.k8s.io", "validatingadmissionpolicies", META_FOR_STATUS },
 	{ "resource.k8s.io", "resourceclaims", META_FOR_STATUS },
 	{ "resource.k8s.io", "devicetaintrules", META_FOR_STATUS },
@@ -235,7 +237,7 @@ static const struct {
 static void restore_status_metadata(struct api_request *r)
 {
 	if ((r->kind->flags & KIND_CUSTOM) != 0)
-		restore_meta(r, META_FOR_STATUS " generateName deletionGracePeriodSeconds");
+		restore_meta(r, WHOLE_META);
 	for (size_t i = 0; i < ARRAY_SIZE(status_metadata); i++) {
 		if (strcmp(status_metadata[i].group, r->at.group) == 0 &&
 		    strcmp(status_metadata[i].resource, r->at.resource) == 0)

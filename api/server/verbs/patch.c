@@ -326,7 +326,9 @@ static struct err *check_nulls(struct api_request *r, const struct value *before
 	/* What the write does not change is not checked. */
 	if (strcmp(r->at.subresource, "status") == 0) {
 		v = value_copy(&scratch, before);
-		if (value_get(merged, "status") != NULL)
+		if (value_get(merged, "status") != NULL &&
+		    !value_equal(&scratch, value_get(merged, "status"),
+				 value_get(before, "status")))
 			value_set(&scratch, &v, "status",
 				  value_copy(&scratch, value_get(merged, "status")));
 	} else if ((r->kind->flags & KIND_STATUS) != 0) {
