@@ -14,9 +14,12 @@
 #define AUTOSCALER_BEHAVIOR        "autoscaling.alpha.kubernetes.io/behavior"
 #define AUTOSCALER_CURRENT_METRICS "autoscaling.alpha.kubernetes.io/current-metrics"
 #define AUTOSCALER_CONDITIONS      "autoscaling.alpha.kubernetes.io/conditions"
+void convert_drop_annotations(struct value *autoscaler);
 
 /* Does nothing for equal types. ERR_UNIMPLEMENTED: no such conversion. */
 struct err *convert_value(struct arena *a, struct type from, struct type to,
 			  struct value *v) MUST_CHECK;
+/* Leaves of an object of type t what a reader gets if it is stored as `stored`. */
+void convert_there_and_back(struct arena *a, struct type t, struct type stored, struct value *v);
 
 #endif

@@ -326,7 +326,9 @@ static struct err *check_nulls(struct api_request *r, const struct value *before
 	/* What the write does not change is not checked. */
 	if (strcmp(r->at.subresource, "status") == 0) {
 		v = value_copy(&scratch, before);
-		if (!value_empty(value_get(merged, "status")))
+		if (value_get(merged, "status") != NULL &&
+		    !value_equal(&scratch, value_get(merged, "status"),
+				 value_get(before, "status")))
 			value_set(&scratch, &v, "status",
 				  value_copy(&scratch, value_get(merged, "status")));
 	} else if ((r->kind->flags & KIND_STATUS) != 0) {
@@ -353,6 +355,8 @@ static struct err *apply_configuration(struct api_request *r, const struct value
 	TRY(ownership_apply(r, r->type, before, &applied, ret));
 	if (type_is_custom(r->type)) {
 		TRY(check_nulls(r, before, ret));
+		if (strcmp(r->at.subresource, "status") == 0) /* It ignores the applied spec. */
+			value_take(r->a, ret, before, "spec");
 		TRY(codec_normalize(r->a, r->type, ret, NULL));
 	}
 	TRY(api_check_names(r, ret));
