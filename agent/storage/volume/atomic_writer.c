@@ -163,7 +163,15 @@ static struct err *link_names(int dir, const struct volume_files *files)
 	return NULL;
 }
 
-/* Removes links of removed files and all versions except the current one. */
+static bool is_link(int dir, const char *name)
+{
+	struct stat st;
+
+	return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode);
+}
+
+/* Removes links of removed files and all versions except the current one. Other entries are mount
+ * points, whose removal would take a mount from a container. */
 static void remove_old_versions(int dir, const struct volume_files *files, const char *current)
 {
 	int copy = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -188,7 +196,7 @@ static void remove_old_versions(int dir, const struct volume_files *files, const
 			continue;
 		if (strncmp(name, "..", 2) == 0)
 			err_free(disk_remove_at(dir, name)); /* The next write tries again. */
-		else if (map_get(&wanted, BYTES_STR(name)) == NULL)
+		else if (map_get(&wanted, BYTES_STR(name)) == NULL && is_link(dir, name))
 			unlinkat(dir, name, 0);
 	}
 	map_deinit(&wanted);

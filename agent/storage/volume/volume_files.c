@@ -204,13 +204,15 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 				volume_memory_size(v, p->memory_bytes,
 						   p->all->config.allocatable.memory_bytes),
 				01777));
-		else
+		else if (!p->live || access(path, F_OK) != 0) /* Containers may change its mode. */
 			TRY(host_make_empty_dir(path));
 		TRY(give_to_pod(path, files->root_id));
 		return group < 0 || group_is_set ? NULL
 						 : host_set_group(path, files->root_id + group,
 								  !p->plan.fs_group_change);
 	case VOLUME_HOST_PATH:
+		if (p->live) /* As with kubelet, the path may vanish while the pod runs. */
+			return NULL;
 		arena_init(&a, 256);
 		return host_path_check(value_get_cstr(&a, v->value, "path"),
 				       value_get_cstr(&a, v->value, "type"));
@@ -329,16 +331,17 @@ void volume_files_write(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
 
-	for (size_t i = 0; i < p->plan.count && p->error == NULL; i++) {
+	for (size_t i = 0; i < p->plan.count; i++) {
 		const struct volume *v = &p->plan.volumes[i];
-		struct err *e = set_up_volume(p, i);
+		struct err *e;
 
-		if (e != NULL) /* Errors of claims name the volume already. */
-			p->error =
-				v->kind == VOLUME_CLAIM
-					? e
-					: err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ",
-						   v->name);
+		/* The pod may be running, so its tokens are renewed even after a failure. */
+		if (p->error != NULL && v->kind != VOLUME_PROJECTED)
+			continue;
+		e = set_up_volume(p, i);
+		if (e != NULL && v->kind != VOLUME_CLAIM) /* Errors of claims name the volume. */
+			e = err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", v->name);
+		p->error = err_keep_first(p->error, e);
 	}
 	if (p->error == NULL && p->plan.fs_group >= 0 && !p->group_is_set) {
 		p->error = write_ownership_marker(p);

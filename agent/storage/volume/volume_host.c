@@ -193,6 +193,12 @@ struct err *host_path_check(const char *path, const char *type)
 
 /* ---- Ownership ---- */
 
+/* Immutable files, snapshots of a file server, root_squash and FAT. kubelet starts the pod anyway. */
+static bool forbids_changes(int error)
+{
+	return error == EPERM || error == EACCES || error == EROFS || error == EOPNOTSUPP;
+}
+
 /*
  * A running container may exchange parts of a path at any time. Each entry is therefore opened
  * once, relative to its opened directory, and changed through its descriptor.
@@ -202,12 +208,15 @@ static int set_entry_group(int fd, const struct stat *st, gid_t group)
 	bool is_dir = S_ISDIR(st->st_mode);
 	char path[32];
 
-	if (fchownat(fd, "", (uid_t)-1, group, AT_EMPTY_PATH) != 0)
+	if (fchownat(fd, "", (uid_t)-1, group, AT_EMPTY_PATH) != 0 && !forbids_changes(errno))
 		return -1;
 	if (S_ISLNK(st->st_mode))
 		return 0;
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return chmod(path, (st->st_mode & 07777) | (is_dir ? 02770 : 0660));
+	if (chmod(path, (st->st_mode & 07777) | (is_dir ? 02770 : 0660)) != 0 &&
+	    !forbids_changes(errno))
+		return -1;
+	return 0;
 }
 
 static int set_tree_group(int parent, const char *name, gid_t group, int depth);
@@ -248,11 +257,14 @@ static int set_tree_group(int parent, const char *name, gid_t group, int depth)
 		errno = ENAMETOOLONG;
 		return -1;
 	}
-	if (fstat(fd, &st) != 0 || set_entry_group(fd, &st, group) != 0)
+	if (fstat(fd, &st) != 0)
 		return -1;
-	if (!S_ISDIR(st.st_mode))
-		return 0;
-	return set_entries_group(openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), group, depth);
+	/* A directory is last, or OnRootMismatch would take an interrupted change for complete. */
+	if (S_ISDIR(st.st_mode) &&
+	    set_entries_group(openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), group, depth) !=
+		    0)
+		return -1;
+	return set_entry_group(fd, &st, group);
 }
 
 struct err *host_set_group(const char *path, int64_t group, bool root_only)

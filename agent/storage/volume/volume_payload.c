@@ -30,12 +30,29 @@ static struct err *count_file(struct volume_files *files, const char *path, stru
 		       (int)(LIMIT_POD_VOLUME_FILE_BYTES >> 20));
 }
 
+/* Removes the components "." and "", which the API accepts. It refuses "..". */
+static const char *clean_path(struct arena *a, const char *path)
+{
+	scoped_free char *copy = mem_strdup(path);
+	scoped_buf out = { 0 };
+	char *rest = copy;
+
+	while (rest != NULL) {
+		const char *part = strsep(&rest, "/");
+
+		if (part[0] != '\0' && strcmp(part, ".") != 0)
+			buf_printf(&out, "%s%s", out.len > 0 ? "/" : "", part);
+	}
+	return arena_text(a, buf_bytes(&out));
+}
+
 static struct err *add_file(struct arena *a, struct volume_files *files, const char *path,
 			    struct bytes data, uint32_t mode, int64_t user)
 {
 	TRY(count_file(files, path, data));
 	ARENA_GROW(a, files->items, files->count, files->cap);
-	files->items[files->count++] = (struct volume_file){ path, data, mode, user };
+	files->items[files->count++] =
+		(struct volume_file){ clean_path(a, path), data, mode, user };
 	return NULL;
 }
 

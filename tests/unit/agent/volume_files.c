@@ -15,6 +15,7 @@
 #include "agent/storage/volume/volume_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "base/os/file.h"
 #include "tests/lib/test.h"
 #include "tests/unit/root.h"
 
@@ -652,6 +653,34 @@ TEST(volume_host, the_group_is_set_in_the_volume_but_not_behind_links)
 	CHECK(chown(file, 0, 0) == 0);
 	CHECK_OK(host_set_group(volume, 2000, true));
 	CHECK(stat(file, &st) == 0 && st.st_gid == 0);
+}
+
+TEST(volume_host, files_that_refuse_the_group_are_no_failure)
+{
+	scoped_free char *volume = in_dir("volume");
+
+	test_need_root();
+	CHECK(unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	CHECK(mkdir(volume, 0755) == 0 && mount("none", volume, "tmpfs", MS_RDONLY, NULL) == 0);
+	CHECK_OK(host_set_group(volume, 2000, false));
+	CHECK(umount(volume) == 0);
+}
+
+TEST(volume_host, an_unfinished_change_of_the_group_leaves_the_top_as_it_was)
+{
+	scoped_free char *volume = in_dir("volume");
+	scoped_err struct err *e = NULL;
+	scoped_arena a = { 0 };
+	const char *too_deep = volume;
+	struct stat st;
+
+	test_need_root();
+	for (int depth = 0; depth < 520; depth++)
+		too_deep = arena_printf(&a, "%s/d", too_deep);
+	CHECK_OK(dir_make(too_deep, 0755));
+	e = host_set_group(volume, 2000, true);
+	CHECK(e != NULL);
+	CHECK(stat(volume, &st) == 0 && st.st_gid != 2000);
 }
 
 struct swap {

@@ -134,6 +134,89 @@ TEST(volumes, renews_a_token_after_80_percent_of_its_lifetime)
 	finish_test(&r);
 }
 
+TEST(volumes, a_missing_host_path_does_not_stop_tokens)
+{
+	const char *path, *tokens, *volumes;
+	struct run r;
+
+	start_test(&r);
+	path = arena_printf(&r.a, "%s/of-host", r.dir);
+	tokens = arena_printf(&r.a, "%s/volumes/kubernetes.io~projected/v", r.dir);
+	volumes = arena_printf(
+		&r.a, "{\"name\":\"h\",\"hostPath\":{\"type\":\"Directory\",\"path\":\"%s\"}},%s",
+		path, TOKEN);
+	set_up(&r, volumes);
+	CHECK(r.error != NULL);
+	CHECK_STR(text_of(&r, tokens, "t"), "token-1");
+	CHECK_INT(mkdir(path, 0700), 0);
+	set_up(&r, volumes);
+	CHECK_OK(r.error);
+	CHECK_INT(rmdir(path), 0);
+	settle_ms(&r, 500000);
+	CHECK_STR(text_of(&r, tokens, "t"), "token-2");
+	set_up(&r, volumes);
+	CHECK_OK(r.error);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
+TEST(volumes, an_update_keeps_the_mode_of_an_empty_dir)
+{
+	static const char volumes[] = "{\"name\":\"e\",\"emptyDir\":{}}";
+	const char *path;
+	struct stat st;
+	struct run r;
+
+	start_test(&r);
+	path = arena_printf(&r.a, "%s/volumes/kubernetes.io~empty-dir/e", r.dir);
+	set_up(&r, volumes);
+	CHECK_INT(chmod(path, 0700), 0);
+	set_up(&r, volumes);
+	CHECK_INT(stat(path, &st), 0);
+	CHECK_INT(st.st_mode & 0777, 0700);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
+TEST(volumes, the_path_of_an_item_is_cleaned)
+{
+	const char *files;
+	struct run r;
+
+	start_test(&r);
+	files = arena_printf(&r.a, "%s/volumes/kubernetes.io~configmap/m", r.dir);
+	fake_client_put(&r.fake, CONFIG_MAP("one"));
+	set_up(&r, "{\"name\":\"m\",\"configMap\":{\"name\":\"cm\",\"items\":[{\"key\":\"k\","
+		   "\"path\":\"./a//b/\"}]}}");
+	CHECK_OK(r.error);
+	CHECK_STR(text_of(&r, files, "a/b"), "one");
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
+TEST(volumes, an_update_keeps_mount_points)
+{
+	const char *files, *point;
+	struct run r;
+
+	start_test(&r);
+	files = arena_printf(&r.a, "%s/volumes/kubernetes.io~configmap/m", r.dir);
+	point = arena_printf(&r.a, "%s/point", files);
+	fake_client_put(&r.fake, CONFIG_MAP("one"));
+	set_up(&r, "{\"name\":\"m\",\"configMap\":{\"name\":\"cm\"}}");
+	CHECK_OK(file_write(point, BYTES_STR(""), 0600));
+	fake_client_put(&r.fake, CONFIG_MAP("two"));
+	settle(&r);
+	CHECK_STR(text_of(&r, files, "k"), "two");
+	CHECK_INT(access(point, F_OK), 0);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
 TEST(volumes, a_deleted_config_map_does_not_stop_other_volumes)
 {
 	static const char volumes[] = "{\"name\":\"m\",\"configMap\":{\"name\":\"cm\"}}," TOKEN;
