@@ -14,6 +14,7 @@
 #include "agent/runtime/image/image_volume.h"
 #include "agent/pod/confine/swap.h"
 #include "agent/pod/container_start.h"
+#include "agent/pod/mount_points.h"
 #include "agent/pod/runtime_class.h"
 #include "agent/pod/status.h"
 #include "base/limits.h"
@@ -277,6 +278,7 @@ static struct err *build_mounts(struct container_start *s, const struct env_list
 			.propagation = m.propagation,
 		};
 	}
+	TRY(pod_mount_points_make(&s->tree->pod, s->spec, out));
 	add_mount_unless_present(out, value_count(list), s->own_volumes, s->own_volume_count, &n);
 	add_mount_unless_present(out, value_count(list), own, own_count, &n);
 	*ret = out;

@@ -21,6 +21,7 @@
 #define LOG_COMPONENT "pods"
 #include "agent/pod/confine/confine.h"
 #include "agent/pod/container_start.h"
+#include "agent/pod/mount_points.h"
 #include "agent/runtime/selinux/selinux_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
@@ -356,6 +357,7 @@ static struct err *read_files(struct container_start *s)
 	TRY(container_user_check(&s->tree->pod, s->spec, s->rootfs.config.user, &s->user));
 	if (value_true(value_path(s->spec, "securityContext.privileged")))
 		TRY(oci_devices_read(&s->a, &s->devices, &s->device_count));
+	TRY(pod_host_paths_restore(&s->tree->pod, s->spec));
 	TRY(container_grant_read(s));
 	TRY(container_env_files_read(s));
 	TRY(container_image_volumes_copy(s));

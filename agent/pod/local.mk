@@ -29,6 +29,8 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/log_place.c \
 	agent/pod/log_place.h \
 	agent/pod/manager.c \
+	agent/pod/mount_points.c \
+	agent/pod/mount_points.h \
 	agent/pod/pod.h \
 	agent/pod/pod_devices.c \
 	agent/pod/pod_devices.h \
