@@ -67,6 +67,7 @@ net_libnet_a_SOURCES = \
 	net/tls/tls_keeper.h \
 	net/tls/tls_keyless.c \
 	net/tls/tls_keyless.h \
+	net/tls/tls_old_servers.h \
 	net/tls/tls_openssl.h \
 	net/tls/tls_probe.c \
 	net/tls/tls_probe.h \

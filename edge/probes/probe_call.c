@@ -16,6 +16,7 @@
 #include "edge/probes/probe_text.h"
 #include "net/grpc/grpc.h"
 #include "net/http/http_client.h"
+#include "net/tls/tls_old_servers.h"
 #include "proto/out/grpc/health.pb-c.h"
 
 #define BODY_MAX      10240 /* kubelet's maxRespBodyLength. */
@@ -220,6 +221,12 @@ static const char *replace_port(struct arena *a, const char *address, int port)
 	return arena_printf(a, "%.*s:%d", (int)(colon - address), address, port);
 }
 
+/* Without a final dot (RFC 6066, 3). The TLS client sends no addresses. */
+static const char *format_server_name(struct arena *a, const char *host)
+{
+	return arena_text(a, bytes_trim(BYTES_STR(host), "."));
+}
+
 static struct err *start_http(struct probe_call *c)
 {
 	static const struct http_request_ops ops = { on_header, on_body, on_response_end };
@@ -227,11 +234,14 @@ static struct err *start_http(struct probe_call *c)
 	const struct probe_headers headers = probe_headers_make(&c->a, c->probe, url, c->fallback);
 	scoped_buf path = { 0 };
 
-	if (url->tls && c->tls == NULL)
+	if (url->tls && c->tls == NULL) {
 		TRY(tls_open(&(struct tls_config){ .any_peer = true }, &c->tls));
+		tls_allow_old_servers(c->tls);
+	}
 	probe_url_escape_path(BYTES_STR(url->path), &path);
 	c->request = (struct http_request){
 		.tls = url->tls ? c->tls : NULL,
+		.server_name = format_server_name(&c->a, url->host),
 		.host = headers.host,
 		.headers = headers.list,
 		.header_count = headers.count,

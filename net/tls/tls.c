@@ -29,6 +29,7 @@
 #include "base/os/broker.h"
 #include "base/release.h"
 #include "net/tls/tls_identity.h"
+#include "net/tls/tls_old_servers.h"
 #include "net/tls/tls_openssl.h"
 
 struct tls {
@@ -341,6 +342,17 @@ static void set_options(SSL_CTX *context, struct tls *tls)
 		SSL_CTX_set_alpn_select_cb(context, select_alpn, tls);
 	else if (tls->alpn.len > 0)
 		SSL_CTX_set_alpn_protos(context, tls->alpn.data, (unsigned int)tls->alpn.len);
+}
+
+void tls_allow_old_servers(struct tls *tls)
+{
+	int ok;
+
+	ASSERT(tls->any_peer);
+	SSL_CTX_set_options(tls->context, SSL_OP_LEGACY_SERVER_CONNECT);
+	SSL_CTX_set_security_level(tls->context, 1);
+	ok = SSL_CTX_set_cipher_list(tls->context, "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES+SHA1");
+	ASSERT(ok == 1);
 }
 
 /* OpenSSL passes a reference of the session, which is kept. */
