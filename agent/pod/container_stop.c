@@ -233,8 +233,8 @@ static void emit_killing(struct pod_worker *w, const struct pod_container *c,
 		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "Init container %s %s", c->name,
 				 phrases[reason]);
 	else
-		pod_worker_event(w, c, EVENT_NORMAL, "Killing",
-				 "Container %s %s, will be restarted", c->name, phrases[reason]);
+		pod_worker_event(w, c, EVENT_NORMAL, "Killing", "Container %s %s%s", c->name,
+				 phrases[reason], c->must_restart ? ", will be restarted" : "");
 }
 
 void container_stop(struct container_run *run, enum stop_reason reason)

@@ -265,6 +265,20 @@ static void add_if_missing(struct arena *a, struct env_list *env, const char *en
 		env_set(a, env, name, eq + 1);
 }
 
+/* If the image has a name twice, the last value counts, as with containerd. */
+static void add_image_variables(struct arena *a, const char *const *entries, struct env_list *env)
+{
+	const struct env_list of_pod = *env;
+
+	for (size_t i = 0; entries != NULL && entries[i] != NULL; i++) {
+		const size_t len = strcspn(entries[i], "=");
+		const char *name = arena_strndup(a, entries[i], len);
+
+		if (entries[i][len] == '=' && env_get(&of_pod, name) == NULL)
+			env_set(a, env, name, entries[i] + len + 1);
+	}
+}
+
 struct err *env_build(struct arena *a, const struct env_input *in, struct env_list *ret,
 		      struct env_list *ret_seen)
 {
@@ -288,8 +302,7 @@ struct err *env_build(struct arena *a, const struct env_input *in, struct env_li
 	for (size_t i = 0; in->services != NULL && i < in->services->count; i++)
 		add_if_missing(a, &env, in->services->items[i]);
 	*ret_seen = env;
-	for (size_t i = 0; in->image_env != NULL && in->image_env[i] != NULL; i++)
-		add_if_missing(a, &env, in->image_env[i]);
+	add_image_variables(a, in->image_env, &env);
 	/* Variables that a runtime adds (containerd). */
 	add_if_missing(a, &env, "PATH=" DEFAULT_PATH);
 	add_if_missing(a, &env, arena_printf(a, "HOSTNAME=%s", in->hostname));

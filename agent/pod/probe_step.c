@@ -12,6 +12,10 @@
  */
 #include "agent/pod/probe_step.h"
 
+#define EARLY_MS              1500
+#define EARLY_PERIOD_MS       1000
+#define UNREADY_PERIOD_MAX_MS 60000
+
 static int64_t get_int_or(const struct value *probe, const char *key, int64_t otherwise)
 {
 	int64_t n = value_integer(value_get(probe, key));
@@ -58,14 +62,29 @@ bool probe_step(enum probe_kind kind, const struct probe_timing *t, bool ok, str
 	return changed;
 }
 
+/*
+ * kubelet also probes a container that is not ready whenever it syncs the pod: about twice in the first
+ * two seconds, and then each minute. So a long period does not hold up a server that starts quickly.
+ */
+static int64_t choose_period_ms(enum probe_kind kind, const struct probe_timing *t,
+				const struct probe_state *s, int64_t age_at_last_ms)
+{
+	if (kind != PROBE_READINESS || s->verdict)
+		return t->period_s * 1000;
+	if (!s->last_ok && age_at_last_ms < EARLY_MS)
+		return EARLY_PERIOD_MS;
+	return min(t->period_s * 1000, UNREADY_PERIOD_MAX_MS);
+}
+
 int64_t probe_next_ms(enum probe_kind kind, const struct probe_timing *t,
 		      const struct probe_state *s, bool started, int64_t running_ms,
 		      int64_t since_last_ms)
 {
 	int64_t delay = t->initial_delay_s * 1000 - running_ms;
-	int64_t period = since_last_ms < 0 ? 0 : t->period_s * 1000 - since_last_ms;
+	int64_t period = choose_period_ms(kind, t, s, running_ms - since_last_ms);
+	int64_t rest = since_last_ms < 0 ? 0 : period - since_last_ms;
 
 	if (s->on_hold || started == (kind == PROBE_STARTUP))
 		return -1;
-	return max(max(delay, period), 0);
+	return max(max(delay, rest), 0);
 }

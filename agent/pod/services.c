@@ -152,6 +152,8 @@ bool services_synced(const struct services *s)
 void services_env(const struct services *s, struct arena *a, const char *ns, bool links,
 		  struct env_list *env)
 {
+	const struct service *namesake =
+		map_get(&s->by_key, BYTES_STR(arena_printf(a, "%s/kubernetes", ns)));
 	size_t len = strlen(ns);
 
 	MAP_FOR(const struct service, service, &s->by_key) {
@@ -162,9 +164,7 @@ void services_env(const struct services *s, struct arena *a, const char *ns, boo
 		 * namespace. */
 		if (service->ip == NULL || !(master || (own && links)))
 			continue;
-		if (!own &&
-		    map_get(&s->by_key, BYTES_STR(arena_printf(a, "%s/kubernetes", ns))) != NULL &&
-		    links)
+		if (!own && links && namesake != NULL && namesake->ip != NULL)
 			continue;
 		service_env_add(a, env, service->name, service->ip, service->ports,
 				service->port_count);

@@ -199,6 +199,14 @@ static bool is_ready(const struct pod_container *c)
 	return is_running(c) && c->ready && c->kind != CONTAINER_EPHEMERAL;
 }
 
+/* The end of a pod cancels its startup probes, which then count as passed. */
+static bool has_started(const struct pod_container *c)
+{
+	if (c->phase == CONTAINER_STOPPING && c->stop_reason != STOP_FOR_STARTUP_PROBE)
+		return true;
+	return is_running(c) && c->started;
+}
+
 static struct value parse_stored(struct arena *a, const char *text)
 {
 	struct value v = value_object();
@@ -334,9 +342,7 @@ static struct value container_status(struct arena *a, const struct pod_status_in
 	value_set_str(a, &s, "imageID", c->image_id != NULL ? c->image_id : "");
 	value_set_nonempty(a, &s, "containerID", container_uri(a, in, id));
 	if (c->kind != CONTAINER_EPHEMERAL)
-		value_set(a, &s, "started",
-			  value_bool(is_running(c) &&
-				     (c->started || c->phase == CONTAINER_STOPPING)));
+		value_set(a, &s, "started", value_bool(has_started(c)));
 	set_resources(a, &s, c);
 	set_volume_mounts(a, in, &s, c);
 	set_user(a, &s, c);
@@ -429,7 +435,7 @@ static bool counts_for_init(const struct pod_container *c)
 
 static bool is_initialized(const struct pod_container *c)
 {
-	return c->sidecar ? c->started || c->last.exists : is_ready(c);
+	return c->sidecar ? has_started(c) : is_ready(c);
 }
 
 static bool counts_for_ready(const struct pod_container *c)

@@ -293,28 +293,59 @@ static void keep_running(struct pod_container *c, struct pod_actions *out)
 		add_action(out, POD_STOP, c, STOP_FOR_NEW_IMAGE);
 }
 
-/* Returns true when all init containers are complete and all sidecars have started. */
+/* The place of the last init container that has had its turn in this sandbox. The exit of a sidecar
+ * proves no turn, since it may be from an earlier sandbox. */
+static size_t find_init_turn(const struct pod_record *r)
+{
+	size_t turn = 0;
+
+	for (size_t i = 0; i < r->count; i++) {
+		const struct pod_container *c = &r->containers[i];
+
+		if (c->kind == CONTAINER_INIT && (is_active(c) || (c->end.exists && !c->sidecar)))
+			turn = i;
+	}
+	return turn;
+}
+
+/* Later containers do not wait for a sidecar that is restarted after its turn. */
+static bool admits_later_containers(const struct pod_container *c, bool is_turn_over)
+{
+	if (c->sidecar)
+		return is_turn_over || (c->phase == CONTAINER_RUNNING && c->started);
+	return c->phase == CONTAINER_EXITED && c->end.exit_code == 0;
+}
+
+bool pod_init_is_complete(const struct pod_record *r)
+{
+	const size_t turn = find_init_turn(r);
+
+	for (size_t i = 0; i < r->count; i++) {
+		const struct pod_container *c = &r->containers[i];
+
+		if (c->kind == CONTAINER_INIT && !admits_later_containers(c, i < turn))
+			return false;
+	}
+	return true;
+}
+
+/* Returns true when the app containers may start. */
 static bool step_init(const struct value *pod, const struct pod_record *r, int64_t now_ms,
 		      struct pod_actions *out)
 {
+	const size_t turn = find_init_turn(r);
+
 	for (size_t i = 0; i < r->count; i++) {
 		struct pod_container *c = &r->containers[i];
 
 		if (c->kind != CONTAINER_INIT)
 			continue;
 		keep_running(c, out);
-		if (c->sidecar) {
-			if (c->phase == CONTAINER_NONE || c->phase == CONTAINER_EXITED)
-				start_when_due(c, now_ms, out);
-			/* Later containers do not wait for a sidecar that is restarted. */
-			if (r->initialized || (c->phase == CONTAINER_RUNNING && c->started))
-				continue;
-			return false;
-		}
-		if (r->initialized || (c->phase == CONTAINER_EXITED && c->end.exit_code == 0))
+		if (c->sidecar && !is_active(c))
+			start_when_due(c, now_ms, out);
+		if (r->initialized || admits_later_containers(c, i < turn))
 			continue;
-		if (c->phase == CONTAINER_NONE ||
-		    (c->phase == CONTAINER_EXITED && pod_restarts(pod, c)))
+		if (!c->sidecar && !is_active(c) && !is_done(pod, c))
 			start_when_due(c, now_ms, out);
 		return false;
 	}

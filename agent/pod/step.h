@@ -52,6 +52,8 @@ bool pod_restarts_in_new_sandbox(const struct value *pod, const struct pod_recor
 struct pod_container *pod_restart_all_source(const struct pod_record *r);
 /* Whether any container has such a rule. */
 bool pod_may_restart_all(const struct value *pod);
+/* All init containers have succeeded, and each sidecar has started at its turn. */
+bool pod_init_is_complete(const struct pod_record *r);
 /* All relevant containers are complete, or the pod failed. */
 bool pod_is_finished(const struct value *pod, const struct pod_record *r);
 

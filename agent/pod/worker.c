@@ -630,17 +630,8 @@ static void execute_action(struct pod_worker *w, const struct pod_action *action
 
 static void update_initialized(struct pod_worker *w)
 {
-	bool all = true;
-
-	for (size_t i = 0; i < w->record.count; i++) {
-		const struct pod_container *c = &w->record.containers[i];
-
-		if (c->kind != CONTAINER_INIT)
-			continue;
-		all &= c->sidecar ? c->phase == CONTAINER_RUNNING && c->started
-				  : c->phase == CONTAINER_EXITED && c->end.exit_code == 0;
-	}
-	if (all && w->record.sandbox == SANDBOX_READY && !w->record.initialized) {
+	if (!w->record.initialized && w->record.sandbox == SANDBOX_READY &&
+	    pod_init_is_complete(&w->record)) {
 		w->record.initialized = true;
 		w->changed = true;
 	}

@@ -108,7 +108,7 @@ static struct bytes trim_final_dot(struct bytes domain)
 	return BYTES(domain.data, domain.len - (domain.data[domain.len - 1] == '.'));
 }
 
-/* resolv.conf(5): the last search and options lines apply. */
+/* resolv.conf(5): the last search line applies, and all lines of options. */
 static void read_file(struct bytes text, struct settings *s)
 {
 	struct bytes line, key, word;
@@ -124,7 +124,6 @@ static void read_file(struct bytes text, struct settings *s)
 			while (next_word(&line, &word))
 				words_add(&s->searches, trim_final_dot(word));
 		} else if (bytes_eq_str(key, "options")) {
-			s->options.count = 0;
 			while (next_word(&line, &word))
 				options_put(&s->options, word);
 		}

@@ -117,7 +117,7 @@ static const struct env_file env_files[] = {
 static struct err *env_of(struct arena *a, const char *container, struct env_list *ret,
 			  struct env_list *ret_seen)
 {
-	static const char *const image_env[] = { "OF_IMAGE=1", NULL };
+	static const char *const image_env[] = { "OF_IMAGE=replaced", "OF_IMAGE=1", NULL };
 	struct env_list services = { 0 };
 	struct env_input in = {
 		.pod = parse(a, "{\"metadata\":{\"name\":\"p\",\"namespace\":\"n\",\"labels\":{\"a/"
@@ -460,6 +460,29 @@ TEST(probe_step, schedules_the_next_probe)
 			  table[i].want);
 	s.on_hold = true;
 	CHECK_INT(probe_next_ms(PROBE_LIVENESS, &t, &s, true, 9000, -1), -1);
+}
+
+TEST(probe_step, repeats_a_failed_readiness_probe_sooner)
+{
+	static const struct {
+		enum probe_kind kind;
+		bool ok;
+		int64_t running_ms, want;
+	} table[] = {
+		{ PROBE_READINESS, false, 0, 1000 },     { PROBE_READINESS, false, 1000, 1000 },
+		{ PROBE_READINESS, false, 2000, 60000 }, { PROBE_READINESS, true, 0, 300000 },
+		{ PROBE_LIVENESS, false, 0, 300000 },
+	};
+	scoped_arena a = { 0 };
+	const struct probe_timing t = probe_timing_of(parse(&a, "{\"periodSeconds\":300}"));
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		struct probe_state s = { 0 };
+
+		probe_step(table[i].kind, &t, table[i].ok, &s);
+		CHECK_INT(probe_next_ms(table[i].kind, &t, &s, true, table[i].running_ms, 0),
+			  table[i].want);
+	}
 }
 
 #define POD(spec) "{\"spec\":{" spec "}}"

@@ -7,6 +7,7 @@
 
 #include "agent/pod/status.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/condition.h"
 #include "tests/lib/test.h"
 
 #define NOW INT64_C(1767225600000) /* 2026-01-01T00:00:00Z */
@@ -225,6 +226,47 @@ TEST(pod_status, an_ephemeral_container_is_neither_ready_nor_started)
 	CHECK(!value_true(value_get(debugger, "ready")));
 	CHECK(value_get(debugger, "started") == NULL);
 	pod_record_deinit(&r);
+}
+
+TEST(pod_status, a_sidecar_that_fails_its_startup_probe_initializes_nothing)
+{
+	scoped_arena a = { 0 };
+	struct value pod, status;
+	struct pod_record r = { 0 };
+	const struct value *sidecar;
+
+	pod_of(&a, "Always", &pod, &r);
+	set_containers(&r, "i0 sT c- d-");
+	r.initialized = false;
+	pod_record_find(&r, "s")->last.exists = true;
+	pod_record_find(&r, "s")->stop_reason = STOP_FOR_STARTUP_PROBE;
+	status = pod_status(&a,
+			    &(struct pod_status_input){ .pod = &pod, .record = &r, .now_ms = NOW });
+	sidecar = value_at(value_get(&status, "initContainerStatuses"), 1);
+	CHECK(!value_true(value_get(sidecar, "started")));
+	CHECK(condition_is(&status, "Initialized", "False"));
+	pod_record_deinit(&r);
+}
+
+TEST(pod_status, a_mount_is_recursive_if_it_must_or_can_be)
+{
+	static const struct {
+		const char *mode;
+		bool is_possible, want;
+	} table[] = {
+		{ "Disabled", true, false },
+		{ "IfPossible", false, false },
+		{ "IfPossible", true, true },
+		{ "Enabled", false, true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
+		struct value mount = value_object();
+
+		value_set_str(&a, &mount, "recursiveReadOnly", table[i].mode);
+		CHECK_INT(pod_mount_is_recursive(&mount, table[i].is_possible), table[i].want);
+	}
 }
 
 TEST(pod_status, writes_a_complete_status)

@@ -128,6 +128,10 @@ TEST(pod_step, starts_and_restarts_containers)
 		{ "{" INITS "}", "i:exit0 s:run+", "start j" },
 		{ "{" INITS "}", "i:exit0 s:run+ j:exit0", "start c" },
 		{ "{" INITS "}", "i:exit0 s:exit1 j:exit0 c:run", "start s" },
+		{ "{" INITS "}", "i:exit0 s:exit1", "start s" },
+		/* After its turn, a sidecar holds up nothing. */
+		{ "{" INITS "}", "i:exit0 s:exit1 j:exit1", "start s start j" },
+		{ "{" INITS "}", "i:exit0 s:run j:exit0", "start c" },
 		/* When the app containers are complete, sidecars are stopped in reverse order. */
 		{ "{" INITS NEVER "}", "i:exit0 s:run+ j:exit0 c:exit0", "stop s now s" },
 		{ "{" INITS NEVER "}", "i:exit0 s:stop j:exit0 c:exit0", "now s" },

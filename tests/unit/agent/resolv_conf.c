@@ -181,3 +181,17 @@ TEST(resolv_conf, hosts)
 	CHECK_STR((char *)host.data,
 		  "# Kubernetes-managed hosts file (host network).\n127.0.0.1 here\n");
 }
+
+TEST(resolv_conf, lines_of_options_add_up)
+{
+	const struct resolv_conf_input in = {
+		.host = BYTES_STR("options rotate ndots:1\noptions ndots:2\n")
+	};
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	struct value pod;
+
+	CHECK_OK(json_parse(&a, BYTES_STR("{\"spec\":{\"dnsPolicy\":\"Default\"}}"), &pod));
+	resolv_conf_for_pod(&pod, &in, &out, NULL);
+	CHECK_STR(arena_text(&a, buf_bytes(&out)), "options rotate ndots:2\n");
+}
