@@ -54,7 +54,7 @@ def resources_of_the_pod(d):
 @accept(r"event Normal ResizeStarted pod")
 def event_of_a_resize(d):
     """kubelet 1.36 has it too."""
-    return d.kubelet is None
+    return d.kubelet is None and d.pair.name.startswith("resize")
 
 
 @accept(r"main: \w+ /volumes/image/.*")
@@ -118,6 +118,12 @@ def back_off_that_has_passed(d):
 
 
 # ---- Tripod does better on purpose ----
+
+@accept(r"event Warning SlowPostStartHook \S+")
+def event_of_a_slow_hook(d):
+    """The agent names a hook that has run for 30 s, as on an emulated machine. With kubelet nothing tells why the pod waits."""
+    return d.kubelet is None and "postStart" in container_of(d).get("lifecycle", {})
+
 
 @accept(r"\w+: content /volumes/.*/amount")
 def limit_of_the_pod_in_a_file(d):
@@ -194,7 +200,8 @@ def malformed_header_of_a_response(d):
     """The status decides if the header or its Location is invalid. For kubelet the request has failed."""
     servers = ("header without colon", "header with two lengths", "redirect, malformed", "redirect, other scheme")
     failures = ("Unhealthy", "FailedPostStartHook", "FailedPreStopHook")
-    return d.pair.variant in servers and any(map(d.pair.kubelet.has_event, failures)) and not any(map(d.pair.agent.has_event, failures))
+    has_passed = d.stage == "deleted" or d.agent_facts.get("status.conditions[Ready].status") == "True"
+    return d.pair.variant in servers and has_passed and any(map(d.pair.kubelet.has_event, failures)) and not any(map(d.pair.agent.has_event, failures))
 
 
 @accept(r"request (line|referer) of \w+")

@@ -82,13 +82,22 @@ GRPC_ANSWERS = {
     "serving": b"\x08\x01", "not serving": b"\x08\x02", "empty": b"", "further field": b"\x08\x01\x12\x01a", "malformed": b"\x08",
     "not found": grpc.StatusCode.NOT_FOUND, "unimplemented": grpc.StatusCode.UNIMPLEMENTED,
 }
-TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-TLS.load_cert_chain(DIR / AGENT / f"{AGENT}.crt", DIR / AGENT / f"{AGENT}.key")
+
+
+def tls_context(twin, is_old):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(DIR / AGENT / f"{AGENT}.crt", DIR / AGENT / f"{AGENT}.key")
+    context.sni_callback = lambda connection, name, _: twin.requests.add(("handshake", "name", str(name)))
+    if is_old:
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.set_ciphers("ECDHE+AES+SHA1")
+    return context
 
 
 class HttpServer:
-    def __init__(self, twin, answer, scheme, host, work_s):
-        self.twin, self.answer, self.scheme, self.host, self.work_s = twin, answer, scheme, host, work_s
+    def __init__(self, twin, answer, tls, host, work_s):
+        self.twin, self.answer, self.tls, self.host, self.work_s = twin, answer, tls, host, work_s
+        self.scheme = "https" if tls else "http"
         self.listener = socket.create_server(("127.0.0.1", 0))
         twin.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -104,8 +113,8 @@ class HttpServer:
 
     def serve(self, connection):
         with contextlib.suppress(OSError):
-            if self.scheme == "https":
-                connection = TLS.wrap_socket(connection, server_side=True)
+            if self.tls:
+                connection = self.tls.wrap_socket(connection, server_side=True)
             request = connection.recv(65536).decode("latin-1")
             if request.startswith("GET "):
                 target = self.record(request)

@@ -16,7 +16,7 @@ PATH = "PATH=/bin"
 IMAGES = {
     "plain": {"Env": [PATH]},
     "bare": {"Entrypoint": ["/bin/observer"]},
-    "named": {"User": "app", "WorkingDir": "/home/app", "Env": [PATH, "A=image", "IMAGE=$(A)"], "StopSignal": "SIGUSR1"},
+    "named": {"User": "app", "WorkingDir": "/home/app", "Env": [PATH, "A=replaced", "A=image", "IMAGE=$(A)"], "StopSignal": "SIGUSR1"},
     "numbered": {"User": "1000:3000", "Env": [PATH, "HOME=/own", "HOSTNAME=image", "TERM=dumb"], "Cmd": ["unused"], "StopSignal": "3"},
     "stranger": {"User": "4242", "Env": [PATH], "WorkingDir": "/not/there", "Volumes": {"/volumes/of-image": {}}},
     "grouped": {"User": "app:staff", "Env": [PATH], "Entrypoint": ["observer", "$(A)"], "Cmd": ["unused"]},

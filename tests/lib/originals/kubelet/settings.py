@@ -37,6 +37,7 @@ def namespace_objects(service_address):
     yield "secrets", {"metadata": {"name": "secret"}, "stringData": {"key": "sécret", "B": "b", ".hidden": "h"}}
     yield "services", {"metadata": {"name": "my-web"}, "spec": {"clusterIP": service_address, "ports": ports}}
     yield "services", {"metadata": {"name": "headless"}, "spec": {"clusterIP": "None", "ports": ports}}
+    yield "services", {"metadata": {"name": "kubernetes"}, "spec": {"type": "ExternalName", "externalName": "a.test"}}
 
 
 def command(*steps):
@@ -81,7 +82,7 @@ def volume_source(rng):
         return {"path": path, **fields, **some_fields(rng, 0.3, mode=MODES)}
 
     mode = some_fields(rng, 0.5, defaultMode=MODES)
-    keys = some_fields(rng, 0.5, items=[[item("key", key="key"), item("deep/er/key", key="key"), item("none", key="none")]])
+    keys = some_fields(rng, 0.5, items=[[item("key", key="key"), item("./deep//er/key", key="key"), item("none", key="none")]])
     downward = [item("key", fieldRef={"fieldPath": rng.choice(METADATA)}), item("all/labels", fieldRef={"fieldPath": "metadata.labels"}),
                 item("amount", resourceFieldRef=resource_field(rng) | {"containerName": "main"})]
     projected = [{"secret": {"name": "secret"}}, {"configMap": {"name": "map"}}, {"serviceAccountToken": {"path": "token"}}]

@@ -36,8 +36,10 @@ def start_http_servers(pair, rng):
     """Returns the action that asks them."""
     asked, served = pair.schemes = rng.choice([("HTTP", "http")] * 14 + [("HTTPS", "https")] * 5 + [("HTTPS", "http")])
     host = rng.choice(["127.0.0.1", "localhost"])
+    has_old_tls = rng.random() < 0.3
     for twin in pair.twins:
-        pair.servers.callback(awkward.HttpServer(twin, awkward.ANSWERS[pair.variant], served, host, 1.5 * pair.slowness).close)
+        tls = awkward.tls_context(twin, has_old_tls) if served == "https" else None
+        pair.servers.callback(awkward.HttpServer(twin, awkward.ANSWERS[pair.variant], tls, host, 1.5 * pair.slowness).close)
     headers = [{"name": name, "value": value} for name, value in some_items(rng, HEADERS, 3)]
     return {"httpGet": {"scheme": asked, "host": host, "port": "@PORT@", "path": rng.choice(PATHS), "httpHeaders": headers}}
 

@@ -15,6 +15,8 @@ ENDS = {
     "long line": container("print=" + "0123456789" * 2000 + "\n", "exit=1"),
     "message": container("lines=1", MESSAGE, "print=last wörds\n"),
     "long message": container(MESSAGE, "lines=900", "exit=2"),
+    "message cut in a character": container(MESSAGE, "print=" + "é" * 3000 + "."),
+    "message in a volume": container("output=/shared/message", "print=done", terminationMessagePath="/shared/message"),
     "out of memory": container("sleep=3", "memory=64", resources={"limits": {"memory": "24Mi"}}),
     "missing program": container(command=["missing"]),
     "no program": container(command=["/etc/passwd"]),
@@ -93,6 +95,42 @@ def mounts_an_image(pair, rng):
     pair.agree("ready", is_ready)
 
 
+def nests_its_volumes(pair, rng):
+    main = container("report=main.report", WAIT)
+    main["volumeMounts"] += [{"name": "v0", "mountPath": "/volumes/v0"}, {"name": "v1", "mountPath": "/volumes/v0/deep/er"}]
+    spec = pod(main)
+    spec["volumes"] += [{"name": "v0", "configMap": {"name": "map"}}, {"name": "v1", "emptyDir": {}}]
+    pair.create(spec)
+    pair.agree("ready", is_ready)
+
+
+def loses_its_host_path(pair, rng):
+    main = container("await=go", "fail-once=first", "report=main.report", WAIT)
+    main["volumeMounts"].append({"name": "v0", "mountPath": "/volumes/v0"})
+    spec = pod(main)
+    spec["volumes"].append({"name": "v0", "hostPath": {"path": "@SHARED@/lost", "type": rng.choice(["", "DirectoryOrCreate"])}})
+    pair.create(spec)
+    pair.agree("running", lambda twin: twin.container()["ready"])
+    pair.each(lambda twin: (twin.shared / "lost").rmdir())
+    pair.each(Twin.touch, "go")
+    pair.agree("restarted", runs_again)
+
+
+def awaits_a_restarted_sidecar(pair, rng):
+    probe = {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": 1000}
+    sidecar = container("fail-once=first", "await=go", "serve=80", WAIT, restartPolicy="Always", startupProbe=probe)
+    pair.create(pod(container("wait=later/later", name="later"), initContainers=[sidecar]))
+    pair.agree("restarted", lambda twin: twin.container()["restartCount"] > 0 and "running" in twin.container()["state"] and twin.has_event("Unhealthy"))
+    pair.each(Twin.touch, "go")
+    pair.agree("ready", is_ready)
+
+
+def fails_its_hook_once(pair, rng):
+    hooks = {"postStart": {"exec": {"command": command("sleep=2", "fail-once=first")}}}
+    pair.create(pod(container(WAIT, "exit=1", lifecycle=hooks), restartPolicy=rng.choice(["Always", "OnFailure"])))
+    pair.agree("restarted", runs_again)
+
+
 def ignores_its_signal(pair, rng):
     pair.create(pod(container(WAIT, WAIT, WAIT), terminationGracePeriodSeconds=3 * pair.slowness))
     pair.agree("ready", is_ready)
@@ -143,7 +181,7 @@ def gets_another_image(pair, rng):
 LIVES = {life.__name__: life for life in (
     fails_once, backs_off, init_fails_once, is_deleted_during_init, has_restart_rule, ends_in_part, outlives_its_job, ignores_its_signal,
     loses_liveness, loses_readiness, never_starts_up, has_readiness_gate, passes_its_deadline, gets_another_image,
-    stops_its_sidecars_last, mounts_an_image)}
+    stops_its_sidecars_last, mounts_an_image, nests_its_volumes, loses_its_host_path, awaits_a_restarted_sidecar, fails_its_hook_once)}
 
 
 def live(pair, rng):
