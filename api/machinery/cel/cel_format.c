@@ -212,6 +212,33 @@ static void add_double(double d, char verb, int precision, struct buf *out)
 	buf_add(out, text.data, text.len);
 }
 
+/* JSON has no such numbers, so they come as strings. */
+static bool read_special_double(struct bytes name, double *ret)
+{
+	if (bytes_eq_str(name, "NaN"))
+		*ret = NAN;
+	else if (bytes_eq_str(name, "Infinity"))
+		*ret = INFINITY;
+	else if (bytes_eq_str(name, "-Infinity"))
+		*ret = -INFINITY;
+	else
+		return false;
+	return true;
+}
+
+static bool read_double(const struct cel_value *v, double *ret)
+{
+	if (v->kind == CEL_DOUBLE)
+		*ret = v->number;
+	else if (v->kind == CEL_INT)
+		*ret = (double)v->integer;
+	else if (v->kind == CEL_UINT)
+		*ret = (double)v->natural;
+	else
+		return v->kind == CEL_STRING && read_special_double(cel_bytes_of(v), ret);
+	return true;
+}
+
 static const char *add_value(struct cel_run *run, const struct cel_value *v, char verb,
 			     int precision, struct buf *out)
 {
@@ -243,13 +270,10 @@ static const char *add_value(struct cel_run *run, const struct cel_value *v, cha
 		return add_integer(run, v, verb, out);
 	case 'f':
 	case 'e':
-		if (v->kind != CEL_DOUBLE && v->kind != CEL_INT && v->kind != CEL_UINT)
+		if (!read_double(v, &d))
 			return arena_printf(
 				run->arena, "%s clause can only be used on doubles, was given %s",
 				verb == 'f' ? "fixed-point" : "scientific", cel_kind_name(v));
-		d = v->kind == CEL_DOUBLE ? v->number
-		    : v->kind == CEL_INT  ? (double)v->integer
-					  : (double)v->natural;
 		add_double(d, verb, precision, out);
 		return NULL;
 	default:

@@ -262,12 +262,19 @@ static struct cel_value describe_missing(struct cel_run *run, const char *what,
 	return cel_failure(run, "%s: %.*s", what, (int)text.len, text.text);
 }
 
+static bool is_whole_number(const struct cel_value *v)
+{
+	if (v->kind == CEL_DOUBLE)
+		return trunc(v->number) == v->number;
+	return v->kind == CEL_INT || v->kind == CEL_UINT;
+}
+
 /* Negative if the number is no position in any list. */
 static int64_t position_of(const struct cel_value *number)
 {
 	if (number->kind != CEL_DOUBLE)
 		return number->integer;
-	if (trunc(number->number) != number->number || fabs(number->number) > UINT32_MAX)
+	if (!is_whole_number(number) || fabs(number->number) > UINT32_MAX)
 		return -1;
 	return (int64_t)number->number;
 }
@@ -312,9 +319,12 @@ static struct cel_value index_of(struct cel_run *run, const struct cel_node *n,
 	}
 	if (from->kind == CEL_OBJECT)
 		return cel_no_overload();
-	if (!item_at(run, from, &args[1], &found))
-		return optional ? cel_none() : found;
-	return optional ? cel_some(run, found) : found;
+	if (item_at(run, from, &args[1], &found))
+		return optional ? cel_some(run, found) : found;
+	/* An optional index excuses a missing item, but not a wrong type. */
+	if (from->kind == CEL_LIST && !is_whole_number(&args[1]))
+		return found;
+	return optional ? cel_none() : found;
 }
 
 static struct cel_value is_in(struct cel_run *run, const struct cel_node *n,

@@ -49,6 +49,8 @@ static const char *const truths[] = {
 	"self.?missing.or(self.?a).value() == 1",
 	"!has(self.s.x) && !has(dyn(null).x) && self.a.?x.orValue(4) == 4",
 	"dyn(null)[?'x'] == optional.none()",
+	"[1][?dyn(7.0)] == optional.none()",
+	"'%f %f %f'.format(['NaN', 'Infinity', '-Infinity']) == 'NaN \\u221e -\\u221e'",
 	"self.l.exists_one(i, x, i == x && x > 1)",
 	"{self.m.x: 1, 'z': 2, 'y': 3} == {'y': 3, 'z': 2} && {'y': 1, ?'y': self.?no}.size() == 0",
 	"'\\u00a0\\t\\u3000\\u00e0 b\\u200b\\u2003\\u0085'.trim() == '\\u00e0 b\\u200b'",
@@ -104,6 +106,8 @@ TEST(cel, errors_are_values)
 		{ "self.l[dyn(1.5)]", "index out of bounds: 1.5" },
 		/* No message may show the address of a value. */
 		{ "self.m[b'x']", "no such key: bytes" },
+		{ "self.l[?dyn(1.5)]", "index out of bounds: 1.5" },
+		{ "self.l[?dyn('x')]", "no such overload" },
 		{ "self.m[self.l]", "no such overload" },
 		{ "has(self.l.x)", "no such overload" },
 		{ "int('7\\x00x')", "strconv.ParseInt: parsing \"7\\x00x\": invalid syntax" },
