@@ -263,8 +263,10 @@ static void scale_in_proportion(struct rollout *r)
 	}
 	if (count > 0)
 		sizes[0] = max(sizes[0] + add - added, 0);
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		rollout_set_replicas(r, active[i], sizes[i]);
+		active[i]->changed |= rollout_annotate_size(r, active[i]->object);
+	}
 }
 
 /*
@@ -291,7 +293,8 @@ void rollout_scale(struct rollout *r)
 		rollout_set_all_old_to_zero(r);
 	else if (r->rolling)
 		scale_in_proportion(r);
-	annotate_active(r);
+	if (rollout_is_scaling(r))
+		annotate_active(r);
 }
 
 /* ---- rolling update ---- */

@@ -433,6 +433,17 @@ static const struct {
 		  "Unknown", "DeploymentPaused",
 		  "Deployment is paused") "," AVAILABLE "],'observedGeneration':1,'replicas':4,'"
 					  "terminatingReplicas':0,'unavailableReplicas':1}\n" },
+	{ "paused: another maxSurge does not touch the only ReplicaSet", &deployment_controller,
+	  DEPLOYMENT(REVISION("1"),
+		     "'replicas':4,'paused':true,'progressDeadlineSeconds':600" ROLLING("3", "1"),
+		     "j", "")
+		  OF_D("d-1", "i", "4", SIZES("1", "4", "5"), "'replicas':4,'availableReplicas':4"),
+	  "d", "spec.replicas",
+	  "update deployments/status n/d\n"
+	  "  deployments d: {'availableReplicas':4,'conditions':[" PROGRESSING(
+		  "Unknown", "DeploymentPaused",
+		  "Deployment is paused") "," AVAILABLE "],'observedGeneration':1,'replicas':4,'"
+					  "terminatingReplicas':0}\n" },
 	{ "no progress until the deadline", &deployment_controller,
 	  DEPLOYMENT(
 		  REVISION("1"), "'replicas':1,'progressDeadlineSeconds':60" ROLLING("1", "0"), "i",
