@@ -168,3 +168,20 @@ TEST(edge_messages, a_result_has_a_known_verdict_and_a_short_reason)
 		CHECK_INT(e == NULL, table[i].is_valid);
 	}
 }
+
+TEST(edge_messages, a_grpc_probe_carries_its_user_agent)
+{
+	const struct edge_message sent = { .type = EDGE_PROBE_START,
+					   .probe = { .kind = EDGE_GRPC_PROBE,
+						      .address = "127.0.0.1:1",
+						      .service = "own",
+						      .user_agent = "agent" } };
+	struct edge_message received;
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+
+	edge_message_write(&sent, &out);
+	CHECK_OK(edge_message_read(&a, buf_bytes(&out), EDGE_ANY_TYPE, &received));
+	CHECK_STR(received.probe.service, "own");
+	CHECK_STR(received.probe.user_agent, "agent");
+}
