@@ -86,6 +86,12 @@ def last_state_of_a_removed_container(d):
     return d.kubelet_facts.get(f"{status}.lastState") == "{}" and d.kubelet_facts[f"{status}.restartCount"] != "0"
 
 
+@accept(r"status\.\w+\[\w+\]\.user(\.linux\.\w+)?")
+def user_of_a_removed_container(d):
+    """containerd reports an empty user if it can no longer read the container's spec."""
+    return d.stage == "deleted" and d.kubelet_facts.get(d.fact.partition(".linux")[0]) == "{}"
+
+
 @accept(r"log previous=true")
 def log_of_a_removed_container(d):
     """Without a last state, kubelet finds no previous log."""
