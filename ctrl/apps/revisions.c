@@ -299,7 +299,7 @@ void revisions_prune(struct revisions *r,
 	for (size_t i = 0; i < r->count && old > keep; i++) {
 		if (&r->items[i] == r->update || is_live(data, &r->items[i]))
 			continue;
-		plan_delete(r->rc->plan, r->items[i].row, NULL);
+		plan_delete(r->rc->plan, r->items[i].row, NULL)->alone = true;
 		old--;
 	}
 }

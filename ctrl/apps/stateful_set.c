@@ -328,11 +328,11 @@ static void sync_pods(struct stateful *s)
 	bool on_delete = value_is(value_path(s->spec, "updateStrategy.type"), "OnDelete");
 
 	count_status(s);
-	/* Written first: a Pod that cannot be created must not prevent it. */
+	/* These come first: a Pod that cannot be created must not prevent them. */
 	write_status(s);
+	revisions_prune(&s->revisions, is_in_use, s);
 	if (!process_ordinals(s) && !remove_condemned(s) && !on_delete)
 		roll_pods(s);
-	revisions_prune(&s->revisions, is_in_use, s);
 }
 
 /* Its revisions may be gone, and new ones would delay a deletion in the foreground. */

@@ -424,6 +424,31 @@ TEST(stateful_set, pods_below_the_partition_keep_their_revision_when_all_are_los
 	world_deinit(&w);
 }
 
+TEST(stateful_set, a_rejected_pod_does_not_keep_old_revisions)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_fail(&w.client, &(struct fake_fault){ .kind = FAKE_REFUSE,
+							  .verb = "create",
+							  .resource = "pods",
+							  .code = ERR_FORBIDDEN,
+							  .message = "exceeded quota",
+							  .times = 1000 });
+	world_put(&w, WORKLOAD("StatefulSet", "s", "'replicas':1,'revisionHistoryLimit':0,"));
+	for (int version = 0; version < 4; version++) {
+		scoped_free char *patch = mem_printf(
+			"{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"v\":\"%d\"}}}}}",
+			version);
+
+		fake_client_change(&w.client, "statefulsets.apps", "n", "s", patch);
+		world_run(&w, 10000);
+	}
+	/* The current one and the update. */
+	CHECK_INT(fake_client_count(&w.client, "controllerrevisions.apps"), 2);
+	world_deinit(&w);
+}
+
 TEST(stateful_set, a_rejected_pod_does_not_prevent_status_updates)
 {
 	struct world w;
