@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The accepted differences from kube-controller-manager 1.34, each with its reason."""
-from pods import is_active, is_deleted, is_ended, is_ready
-from view import differences, dig
+import collections
+import re
 
-# ---- Fields that are left out of both views. The story goes on. ----
+from pods import is_active, is_deleted, is_ended, is_ready
+from view import differences, dig, node_of, text_of
+
+# ---- Fields that are left out of a view. The story goes on. ----
 
 
 def remove_condition(item, name):
@@ -24,7 +27,8 @@ def unused_condition(claim):
 
 def start_of_suspended_job(job):
     """Since 1.36, a suspension removes it."""
-    if job["spec"]["suspend"]:
+    conditions = job["status"].get("conditions", [])
+    if job["spec"]["suspend"] and any(c["type"] == "Suspended" and c["status"] == "True" for c in conditions):
         job["status"].pop("startTime", None)
 
 
@@ -34,13 +38,16 @@ def progress_without_pods(deployment):
         remove_condition(deployment, "Progressing")
 
 
-OMISSIONS = {"Pod": [zone_label], "PersistentVolumeClaim": [unused_condition], "Job": [start_of_suspended_job],
-             "Deployment": [progress_without_pods]}
+def name_of_unowned_pod(budget):
+    """Of several pods whose controller is gone, Kubernetes names a random one."""
+    for condition in budget["status"].get("conditions", []):
+        if condition["reason"] == "SyncFailed":
+            condition["message"] = re.sub(r'pod "[^"]*"', "pod", condition["message"])
 
 
-def adjust(item):
-    for omit in OMISSIONS.get(item["kind"], []):
-        omit(item)
+SHARED_OMISSIONS = {"Deployment": progress_without_pods, "PodDisruptionBudget": name_of_unowned_pod}
+TRIPOD_OMISSIONS = SHARED_OMISSIONS | {"Pod": zone_label, "PersistentVolumeClaim": unused_condition}
+KUBERNETES_OMISSIONS = SHARED_OMISSIONS | {"Job": start_of_suspended_job}
 
 
 # ---- Different decisions. The story ends there, since the clusters have no common state any more. ----
@@ -84,7 +91,7 @@ def adopted_daemon_is_outdated(ours, theirs):
         return False
     number = original["metadata"]["annotations"]["deprecated.daemonset.template.generation"]
     containers = dig(original, "spec.template.spec.containers")
-    return any(pod["metadata"]["labels"]["pod-template-generation"] == number and pod["spec"]["containers"][0]["image"] != containers[0]["image"]
+    return any(pod["metadata"]["labels"].get("pod-template-generation") == number and pod["spec"]["containers"][0]["image"] != containers[0]["image"]
                for pod in theirs.values() if pod["kind"] == "Pod")
 
 
@@ -116,5 +123,49 @@ def pod_follows_its_deleted_claim(ours, theirs):
     return [ours[key]["kind"] for key in added] == ["PersistentVolumeClaim", "Pod"] and differ_only_in(ours, theirs, "StatefulSet web.status", *added)
 
 
+def pause_keeps_the_last_replica_set(ours, theirs):
+    """Paused during Recreate, both scale the old ReplicaSet up. Kubernetes then deletes it as history, by its former size."""
+    spec = dig(ours.get("Deployment web"), "spec", {})
+    our_sizes, their_sizes = ([item["spec"]["replicas"] for item in items.values() if item["kind"] == "ReplicaSet"] for items in (ours, theirs))
+    return spec.get("paused") and spec["revisionHistoryLimit"] == 0 and spec["replicas"] > 0 and (our_sizes, their_sizes) == ([spec["replicas"]], [])
+
+
+def without_node(pod):
+    return text_of(pod).replace(node_of(pod), "")
+
+
+def daemons_with_neighbours(items):
+    """Each pod with those on its node. A terminating pod has none and is none."""
+    pods = [pod for pod in items.values() if pod["kind"] == "Pod"]
+    on_node = collections.defaultdict(set)
+    for pod in pods:
+        if not is_deleted(pod):
+            on_node[node_of(pod)].add(without_node(pod))
+    return sorted((without_node(pod), [] if is_deleted(pod) else sorted(on_node[node_of(pod)])) for pod in pods)
+
+
+def next_node_has_a_terminating_daemon(ours, theirs):
+    """Kubernetes chooses the next node of an update at random, whether or not a pod is still terminating there."""
+    own = ours.get("DaemonSet web")
+    if dig(own, "spec.updateStrategy.type") != "RollingUpdate" or not differ_only_in(ours, theirs, "Pod "):
+        return False
+    is_updating = own["status"].get("updatedNumberScheduled", 0) < own["status"]["desiredNumberScheduled"]
+    return is_updating and any(map(is_deleted, ours.values())) and daemons_with_neighbours(ours) == daemons_with_neighbours(theirs)
+
+
+def without_condition_of_taint(item):
+    if item["kind"] != "Pod" or not is_deleted(item):
+        return text_of(item)
+    conditions = [c for c in item["status"].get("conditions", []) if c.get("reason") != "DeletionByTaintManager"]
+    return text_of(item | {"status": item["status"] | {"conditions": conditions}})
+
+
+def taint_disrupts_no_terminating_pod(ours, theirs):
+    """Kubernetes names a new taint as the cause of an earlier deletion. Tripod leaves such a pod as it is."""
+    has_fewer = text_of(ours).count("DeletionByTaintManager") < text_of(theirs).count("DeletionByTaintManager")
+    return has_fewer and sorted(map(without_condition_of_taint, ours.values())) == sorted(map(without_condition_of_taint, theirs.values()))
+
+
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
-               lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim]
+               lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
+               taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set]

@@ -6,11 +6,11 @@ import time
 
 import accepted
 from cluster import RESOURCES, collection_path
-from pods import is_deleted, is_ready
+from pods import awaits_collection, is_deleted, is_ready
 from view import Viewer, differences, node_of, text_of
 
 QUIET_S = 1.5  # Kubernetes collects the changes for Jobs and EndpointSlices for a second.
-PATIENCE_S = 25  # Longer than the period in which unbound terminating pods are collected.
+PATIENCE_S = 25
 PATIENCE_REQUESTS = 30  # On a busy machine, it grows by the time of so many requests.
 RESTLESS_S = 180
 
@@ -30,7 +30,7 @@ class Pair:
         self.clusters = (tripod, kubernetes)
         self.quiet_s = QUIET_S * slowness
         self.namespace = f"story-{next(numbers)}"
-        self.viewers = [Viewer(accepted.adjust) for _ in self.clusters]
+        self.viewers = [Viewer(accepted.TRIPOD_OMISSIONS), Viewer(accepted.KUBERNETES_OMISSIONS)]
         self.views = ({}, {})
         self.nodes_are_alike = False
         self.log = []
@@ -107,6 +107,9 @@ class Pair:
             if looked_at != changed_at:
                 looked_at = changed_at
                 ours, theirs = self.look()
+            pods = [item for item in [*ours.values(), *theirs.values()] if item["kind"] == "Pod"]
+            if quiet_s < RESTLESS_S and any(map(awaits_collection, pods)):
+                continue
             if ours == theirs:
                 self.agreements += 1
                 return
@@ -116,9 +119,11 @@ class Pair:
 
     def clean_up(self):
         """Deleting the namespace would cost Kubernetes more than the story. These kinds burden later stories."""
-        for cluster in self.clusters:
+        # Kubernetes keeps its Nodes, or their pods would occupy its collector for minutes.
+        burdens = ("DaemonSet", "Service", "Node"), ("DaemonSet", "Service")
+        for cluster, kinds in zip(self.clusters, burdens):
             for item in self.objects(cluster):
-                if item["kind"] in ("DaemonSet", "Service", "Node"):
+                if item["kind"] in kinds:
                     cluster.send("DELETE", f"{collection_path(item['kind'], self.namespace)}/{item['metadata']['name']}", {})
 
 

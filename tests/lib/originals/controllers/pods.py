@@ -42,6 +42,11 @@ def is_stopping(pod):
     return dig(pod, "metadata.deletionGracePeriodSeconds", 0) > 0
 
 
+def awaits_collection(pod):
+    """No node ends such a pod. A collector does, whose rounds are 20 s apart."""
+    return is_deleted(pod) and not is_ended(pod) and "nodeName" not in pod["spec"]
+
+
 class Pods:
     def __init__(self, pair, random):
         self.pair, self.random = pair, random
@@ -136,6 +141,10 @@ class Pods:
 
     def evict(self):
         return self.with_one(lambda pod: not is_deleted(pod), self.pair.evict)
+
+    def evict_active(self):
+        """An ended pod has its DisruptionTarget only for a moment, in which a Job may or may not look at it."""
+        return self.with_one(is_active, self.pair.evict)
 
     def change_label(self):
         """Takes a pod from its owner, or gives it back."""

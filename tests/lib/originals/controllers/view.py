@@ -68,8 +68,14 @@ def forget_node_of_leftover(item):
     return item
 
 
+def forget_template_number(item):
+    """After a rollback, pods of one version have different numbers, and an update takes any of them next."""
+    labels = {name: value for name, value in item["metadata"].get("labels", {}).items() if name != "pod-template-generation"}
+    return item | {"metadata": item["metadata"] | {"labels": labels}}
+
+
 def name_nodes_by_their_pods(items):
-    items = [forget_node_of_leftover(item) for item in items]
+    items = [forget_template_number(forget_node_of_leftover(item)) for item in items]
     pods = collections.defaultdict(list)
     for item in items:
         if item["kind"] == "Pod":
@@ -81,8 +87,8 @@ def name_nodes_by_their_pods(items):
 class Viewer:
     """For one story in one cluster. It remembers names, since objects can mention others that are gone."""
 
-    def __init__(self, adjust):
-        self.adjust = adjust
+    def __init__(self, omissions):
+        self.omissions = omissions  # By kind.
         self.names = {}
         self.hashes = {}
         self.forms = {}  # By text. Most objects stay the same from one view to the next.
@@ -105,7 +111,8 @@ class Viewer:
         text = substitute(json.dumps(item), self.names | self.hashes)
         if text not in self.forms:
             self.forms[text] = simplify_object(json.loads(text))
-            self.adjust(self.forms[text])
+            if omit := self.omissions.get(item["kind"]):
+                omit(self.forms[text])
         return self.forms[text]
 
     def view(self, objects, nodes_are_alike):

@@ -152,7 +152,7 @@ class JobStory(Story):
             return {pods.finish_termination: 1}
         if self.spec()["template"]["spec"]["restartPolicy"] == "OnFailure":  # The restarts of any pod may end the Job.
             return {pods.start: 6, pods.succeed: 3, pods.delete: 1, pods.finish_termination: 4, self.change_setting: 2}
-        return super().actions() | {pods.succeed: 4, pods.fail: 4, pods.evict: 1, pods.refuse: 0.3, self.resize: 1}
+        return super().actions() | {pods.succeed: 4, pods.fail: 4, pods.evict_active: 1, pods.refuse: 0.3, self.resize: 1}
 
     def change_spec(self, **fields):
         """Which of several pending indexes is stopped depends on the second in which their pods were created."""
