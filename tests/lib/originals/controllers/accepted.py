@@ -130,6 +130,15 @@ def pause_keeps_the_last_replica_set(ours, theirs):
     return spec.get("paused") and spec["revisionHistoryLimit"] == 0 and spec["replicas"] > 0 and (our_sizes, their_sizes) == ([spec["replicas"]], [])
 
 
+def scaling_ends_without_new_sizes(ours, theirs):
+    """If no size changes, Kubernetes leaves the old desired-replicas, and then scales forever in place of a rollout."""
+    prefix = ".metadata.annotations.deployment.kubernetes.io/"
+    changes = list(differences(ours, theirs))
+    desired = {our for path, our, _ in changes if path.endswith(prefix + "desired-replicas")}
+    only_annotations = all(path.endswith((prefix + "desired-replicas", prefix + "max-replicas")) for path, _, _ in changes)
+    return only_annotations and desired == {str(dig(ours.get("Deployment web"), "spec.replicas"))}
+
+
 def without_node(pod):
     return text_of(pod).replace(node_of(pod), "")
 
@@ -168,4 +177,4 @@ def taint_disrupts_no_terminating_pod(ours, theirs):
 
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
                lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
-               taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set]
+               taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes]
