@@ -254,7 +254,7 @@ static void scale_in_proportion(struct rollout *r)
 	for (size_t i = 0; i < r->count; i++)
 		if (r->sets[i].replicas > 0)
 			active[count++] = &r->sets[i];
-	qsort(active, count, sizeof(*active), add > 0 ? larger_newer : larger_older);
+	qsort(active, count, sizeof(struct rollout_set *), add > 0 ? larger_newer : larger_older);
 	for (size_t i = 0; i < count; i++) {
 		int64_t n = proportional_change(r, active[i], add, added);
 

@@ -33,9 +33,9 @@ static struct err *count_file(struct volume_files *files, const char *path, stru
 /* Removes the components "." and "", which the API accepts. It refuses "..". */
 static const char *clean_path(struct arena *a, const char *path)
 {
-	scoped_free char *copy = mem_strdup(path);
+	scoped_arena scratch = { 0 };
 	scoped_buf out = { 0 };
-	char *rest = copy;
+	char *rest = arena_strdup(&scratch, path);
 
 	while (rest != NULL) {
 		const char *part = strsep(&rest, "/");
