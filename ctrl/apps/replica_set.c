@@ -16,6 +16,7 @@
  * Pods that a node has refused are replaced after a delay (pod_backoff.h).
  */
 #include "api/machinery/metadata.h"
+#include "base/array.h"
 #include "ctrl/apps/lost_pods.h"
 #include "ctrl/apps/pod_backoff.h"
 #include "ctrl/conditions.h"
@@ -71,19 +72,20 @@ static struct claims related_pods(const struct replicas *r)
 
 	if (r->row->controller == NULL)
 		return (struct claims){ r->pods, r->count };
-	for (int pass = 0; pass < 2; pass++) {
-		if (pass == 1)
-			all.rows = arena_alloc(r->rc->arena, cap * sizeof(*all.rows));
-		for (const struct cache_row *s = cache_owned(sets, r->row->controller->uid, &at);
-		     s != NULL; s = cache_next(&at)) {
-			for (const struct cache_row *p = cache_owned(pods, s->uid, &pod_at);
-			     p != NULL; p = cache_next(&pod_at)) {
-				if (pass == 0)
-					cap++;
-				else
-					all.rows[all.count++] = p;
-			}
+	for (const struct cache_row *s = cache_owned(sets, r->row->controller->uid, &at); s != NULL;
+	     s = cache_next(&at)) {
+		for (const struct cache_row *p = cache_owned(pods, s->uid, &pod_at); p != NULL;
+		     p = cache_next(&pod_at)) {
+			ARENA_GROW(r->rc->arena, all.rows, all.count, cap);
+			all.rows[all.count++] = p;
 		}
+	}
+	/* The cache does not know the owner of those that this run adopts. */
+	for (size_t i = 0; i < r->count; i++) {
+		if (r->pods[i]->controller != NULL)
+			continue;
+		ARENA_GROW(r->rc->arena, all.rows, all.count, cap);
+		all.rows[all.count++] = r->pods[i];
 	}
 	return all;
 }
