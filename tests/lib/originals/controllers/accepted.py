@@ -115,6 +115,14 @@ def replacement_is_no_progress(ours, theirs):
     return changes in ([("FoundNewReplicaSet", "ReplicaSetUpdated")], [("DeploymentResumed", "ReplicaSetUpdated"), ("Unknown", "True")])
 
 
+def quick_rollback_is_progress(ours, theirs):
+    """If Kubernetes first looks when all pods are replaced, it keeps the success of the previous rollout."""
+    changes = [(our, their) for path, our, their in differences(ours, theirs) if not path.endswith(".message")]
+    status = dig(theirs.get("Deployment web"), "status", {})
+    is_replaced = status.get("replicas") == status.get("updatedReplicas") and not status.get("availableReplicas")
+    return is_replaced and changes == [("ReplicaSetUpdated", "NewReplicaSetAvailable")]
+
+
 def pod_follows_its_deleted_claim(ours, theirs):
     """A StatefulSet waits until the claim of an earlier pod is gone. Kubernetes does not watch claims, and waits on."""
     if dig(ours.get("StatefulSet web"), "spec.persistentVolumeClaimRetentionPolicy.whenScaled") != "Delete":
@@ -137,6 +145,26 @@ def scaling_ends_without_new_sizes(ours, theirs):
     desired = {our for path, our, _ in changes if path.endswith(prefix + "desired-replicas")}
     only_annotations = all(path.endswith((prefix + "desired-replicas", prefix + "max-replicas")) for path, _, _ in changes)
     return only_annotations and desired == {str(dig(ours.get("Deployment web"), "spec.replicas"))}
+
+
+def recreate_awaits_a_relabeled_pod(ours, theirs):
+    """Kubernetes 1.36 also finds the old pods by their owner, and so waits for a terminating one that has lost its label."""
+    if dig(ours.get("Deployment web"), "spec.strategy.type") != "Recreate" or dig(ours["Deployment web"], "status.replicas"):
+        return False
+    running = [pod for pod in ours.values() if pod["kind"] == "Pod" and not is_ended(pod) and pod["metadata"].get("ownerReferences")]
+    are_relabeled = all(is_deleted(pod) and pod["metadata"]["labels"]["app"] != "web" for pod in running)
+    return running and are_relabeled and dig(theirs.get("Deployment web"), "status.updatedReplicas")
+
+
+def endpoint_texts(items, ignored_addresses=()):
+    endpoints = [endpoint for item in items.values() if item["kind"] == "EndpointSlice" for endpoint in item.get("endpoints", [])]
+    return sorted(text_of(endpoint) for endpoint in endpoints if endpoint["addresses"][0] not in ignored_addresses)
+
+
+def ended_pod_leaves_its_slice(ours, theirs):
+    """Kubernetes overlooks the end of a pod that was not ready, until something else changes."""
+    ended = [dig(pod, "status.podIP") for pod in theirs.values() if pod["kind"] == "Pod" and is_ended(pod)]
+    return differ_only_in(ours, theirs, "Endpoint") and endpoint_texts(ours) == endpoint_texts(theirs, ended) != endpoint_texts(theirs)
 
 
 def without_node(pod):
@@ -177,4 +205,5 @@ def taint_disrupts_no_terminating_pod(ours, theirs):
 
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
                lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
-               taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes]
+               taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes,
+               recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice, quick_rollback_is_progress]
