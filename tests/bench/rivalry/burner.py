@@ -20,7 +20,7 @@ CONFIG = {"global": {"gc": True, "measurements": [{"name": "podLatency"}]},
 
 def measure(cluster):
     directory = cluster.site.directory
-    (directory / "pod.json").write_text(json.dumps(POD))
+    (directory / "pod.json").write_text(json.dumps(POD, indent=1))  # For kube-burner, a variable ends at the last "}}" of its line.
     (directory / "burner.json").write_text(json.dumps(CONFIG))
     run("env", "--chdir", str(directory), cluster.site.find("kube-burner"), "init", "--config", "burner.json",
         "--kubeconfig", str(cluster.kubeconfig()), timeout=600)

@@ -97,6 +97,4 @@ def measure_tuned_failover(k0s):
     start_daemons(k0s)
     wait_for("the removal of the old pods", lambda: not k0s.get(f"{application.NAMESPACE}/pods")["items"])
     application.start_pods(k0s)
-    leases = k0s.get("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases")["items"]
-    print("Leases of the nodes, in seconds:", *(lease["spec"]["leaseDurationSeconds"] for lease in leases))
     return {"tuned": lose_machine(k0s)}
