@@ -86,7 +86,8 @@ struct err *pod_mount_points_make(const struct value *pod, const struct value *c
 			continue;
 		point = mem_printf("%s/%s", outer->source,
 				   mounts[i].destination + strlen(outer->destination));
-		TRY(dir_make(point, 0755));
+		if (access(point, F_OK) != 0)
+			TRY(dir_make(point, 0755));
 	}
 	return NULL;
 }
