@@ -26,6 +26,7 @@ struct dns_config {
 	const struct dns_settings *settings; /* NULL = none. */
 	const struct dns_nodes *nodes;       /* NULL = none. */
 	bool upstream_has_failed; /* For this query. Only then is the name of a node answered. */
+	struct bytes client_namespace; /* Of this query; empty = unknown. */
 };
 
 /* IANA's DNS parameters. */

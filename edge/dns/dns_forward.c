@@ -27,6 +27,8 @@
 #define TRY_MS   2000
 #define TRIES    3
 #define DNS_PORT 53
+/* All TRIES of this length end within the 5 s for which resolvers wait. */
+#define SHORT_TRY_MS 1500
 /* Queries that wait for an equal one. They hold memory, but no socket. */
 #define JOINED_MAX (16 * (int64_t)LIMIT_DNS_FORWARDS)
 
@@ -328,7 +330,7 @@ static void try_next(struct dns_forward_query *q)
 		q->server = (q->first + q->attempt) % q->list->count;
 		if (!send_query(q))
 			continue;
-		loop_timer_start(&q->timer, TRY_MS);
+		loop_timer_start(&q->timer, q->has_fallback ? SHORT_TRY_MS : TRY_MS);
 		return;
 	}
 	complete_query(q, BYTES(NULL, 0));

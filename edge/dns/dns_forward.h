@@ -27,6 +27,7 @@ struct dns_forward_query {
 	const struct dns_servers *servers; /* NULL: those of resolv.conf. */
 	struct flow_client from; /* It has a share of the pending queries. Borrowed until done. */
 	bool tcp;                /* Repeat the query by TCP if the answer is truncated. */
+	bool has_fallback;       /* Give up on silent servers while the client still waits. */
 	/*
 	 * Called exactly once, never inside dns_forward_send. The answer is borrowed, and its id and
 	 * letter case are not those of the query. It is empty if no server answered in time or too

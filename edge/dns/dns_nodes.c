@@ -8,7 +8,7 @@
 #include "base/mem.h"
 
 /*
- * Resolvers try a single label after their search domains. A longer name could come first: with the
+ * By default, resolvers try a single label last. A longer name could come first: with the search
  * domain "lan", a node "example.org.lan" would get the traffic for example.org.
  */
 static bool is_harmless(const char *name)

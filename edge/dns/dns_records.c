@@ -501,13 +501,22 @@ static bool apply_settings(struct query *q, const char **name)
 	return q->out->own_entry;
 }
 
+/* With ndots:0, a resolver finds a Service by its short name only after that name alone has failed. */
+static bool is_service_of_client(const struct query *q, const char *name)
+{
+	const char *ns = arena_text(q->a, q->config->client_namespace);
+	const char *key = arena_printf(q->a, "%s/%s", ns, name);
+
+	return services_get(q->config->services, BYTES_STR(key)) != NULL;
+}
+
 /* Returns whether the result is complete. */
 static bool resolve_node(struct query *q, const char *name)
 {
 	const struct dns_node *node = dns_nodes_find(q->config->nodes, name);
 
 	q->out->names_node = node != NULL;
-	if (node == NULL || !q->config->upstream_has_failed)
+	if (node == NULL || !q->config->upstream_has_failed || is_service_of_client(q, name))
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(node->addresses); i++) {
 		if (node->addresses[i].len != 0)

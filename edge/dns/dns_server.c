@@ -156,8 +156,10 @@ static void complete_answer(const struct query *q, struct bytes upstream, struct
 {
 	const struct bytes message = BYTES(q->message, q->len);
 	const bool tcp = q->client != NULL;
+	struct dns_config config = q->server->tables.config;
 
-	if (q->names_node && dns_fall_back(&q->server->tables.config, message, upstream, tcp, out))
+	config.client_namespace = BYTES(q->from.name, q->from.group_len - 1);
+	if (q->names_node && dns_fall_back(&config, message, upstream, tcp, out))
 		return;
 	if (upstream.len == 0)
 		dns_fail(message, DNS_SERVFAIL, out);
@@ -187,6 +189,7 @@ static void forward_query(struct query *q, const struct dns_reply *reply)
 						   .servers = reply->servers,
 						   .from = get_flow(&q->from),
 						   .tcp = q->client != NULL,
+						   .has_fallback = reply->names_node,
 						   .done = on_forwarded };
 	dns_forward_send(q->server->forward, &q->forwarded);
 }

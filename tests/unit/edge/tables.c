@@ -104,6 +104,25 @@ TEST(dns_tables, a_node_cannot_take_other_names)
 	dns_tables_deinit(&t);
 }
 
+TEST(dns_tables, a_node_yields_to_a_service_only_in_its_namespace)
+{
+	struct dns_result result;
+	scoped_arena a = { 0 };
+	struct dns_tables t;
+
+	open_tables(&t);
+	apply_text(&t, EDGE_DNS_ROW, SERVICE("db"));
+	set_node(&t, "db", (struct ip){ 4, { 192, 0, 2, 1 } });
+	t.config.upstream_has_failed = true;
+	t.config.client_namespace = BYTES_STR("n");
+	dns_resolve(&t.config, "db", DNS_A, 0, &a, &result);
+	CHECK_INT(result.answer_count, 0);
+	t.config.client_namespace = BYTES_STR("other");
+	dns_resolve(&t.config, "db", DNS_A, 0, &a, &result);
+	CHECK_INT(result.answer_count, 1);
+	dns_tables_deinit(&t);
+}
+
 static void set_clients(struct dns_tables *t, enum edge_type type, const char *text)
 {
 	struct cidr range;
