@@ -298,7 +298,9 @@ static struct err *load_settings(struct import *im, char *patterns)
 			 access(file, F_OK) == 0 || errno != ENOENT;
 	if (im->has_target)
 		return open_target(im, file);
-	im->spool_dir = getenv("TMPDIR") ?: "/var/tmp";
+	im->spool_dir = getenv("TMPDIR");
+	if (im->spool_dir == NULL || im->spool_dir[0] == '\0')
+		im->spool_dir = "/var/tmp";
 	return NULL;
 }
 

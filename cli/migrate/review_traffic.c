@@ -102,12 +102,12 @@ static bool changes_answers(struct bytes line)
 {
 	static const char *const usual[] = { "forward . /etc/resolv.conf",
 					     "hosts /etc/coredns/NodeHosts",
-					     "kubernetes cluster.local" };
+					     "kubernetes cluster.local in-addr.arpa ip6.arpa" };
 	static const char *const plugins[] = { "acl",  "file",       "forward", "hosts",
 					       "k8s_", "kubernetes", "rewrite", "template" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(usual); i++) {
-		if (bytes_has_prefix(line, BYTES_STR(usual[i])))
+		if (bytes_eq_str(line, usual[i]))
 			return false;
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(plugins); i++) {
@@ -115,6 +115,14 @@ static bool changes_answers(struct bytes line)
 			return true;
 	}
 	return false;
+}
+
+/* The data of an EDNS option may be the token of a DNS provider. */
+static const char *quote_line(struct arena *a, struct bytes line)
+{
+	const char *text = arena_text(a, line);
+
+	return strcasestr(text, "edns0") != NULL ? "rewrite edns0" : text;
 }
 
 /* [fields: unchecked] */
@@ -128,10 +136,10 @@ static void review_config_map(const struct migrant *m, struct findings *f)
 		return;
 	for (char *rest = arena_text(m->a, value_get_bytes(data, "Corefile")); rest != NULL;) {
 		const char *text = strsep(&rest, "\n");
-		const struct bytes line = bytes_trim(BYTES_STR(text), "{" BLANKS);
+		const struct bytes line = bytes_trim(BYTES(text, strcspn(text, "#")), "{" BLANKS);
 
 		if (changes_answers(line))
-			findings_add(f, FINDING_COREFILE, m->name, arena_text(m->a, line));
+			findings_add(f, FINDING_COREFILE, m->name, quote_line(m->a, line));
 	}
 }
 

@@ -44,6 +44,7 @@ struct err *spool_create(struct spool *s, const char *dir)
 {
 	scoped_free char *path = mem_printf("%s/import.XXXXXX", dir);
 
+	s->dir = dir;
 	s->fd = mkostemp(path, O_CLOEXEC);
 	if (s->fd < 0 || unlink(path) != 0)
 		return err_errno(errno, "cannot create a temporary file in '%s'", dir);
@@ -75,7 +76,7 @@ struct err *spool_note(struct spool *s, struct bytes key, uint64_t at, size_t le
 
 struct err *spool_append(struct spool *s, struct bytes key, struct bytes value)
 {
-	TRY(err_wrap(fd_write_at(s->fd, s->end, value), "the temporary file"));
+	TRY(err_wrap(fd_write_at(s->fd, s->end, value), "the temporary file in '%s'", s->dir));
 	TRY(spool_note(s, key, s->end, value.len));
 	s->end += value.len;
 	return NULL;

@@ -15,7 +15,8 @@ struct spool_entry {
 };
 /* Empty: zeroed, with fd -1. */
 struct spool {
-	int fd; /* Owned. */
+	const char *dir; /* Borrowed by spool_create. */
+	int fd;          /* Owned. */
 	uint64_t end;
 	struct map entries;
 };

@@ -185,4 +185,8 @@ TEST(migrate_review, only_changed_lines_of_a_corefile_are_named)
 	       ",'data':{'Corefile':'. {\\n cache\\n forward . /etc/resolv.conf\\n}\\n"
 	       "lan {\\n forward . 192.0.2.1 {\\n}}'}");
 	check_detail(FINDING_COREFILE, "forward . 192.0.2.1");
+	review(&map, "", ",'data':{'Corefile':'forward . /etc/resolv.conf 192.0.2.1 # private'}");
+	check_detail(FINDING_COREFILE, "forward . /etc/resolv.conf 192.0.2.1");
+	review(&map, "", ",'data':{'Corefile':'rewrite edns0 local set 0xffee token'}");
+	check_detail(FINDING_COREFILE, "rewrite edns0");
 }
