@@ -256,7 +256,7 @@ bench-store: tripod tests/bench/etcdload
 	$(top_srcdir)/tests/bench/bench-store --build $(abs_top_builddir) $(BENCH_STORE_FLAGS)
 .PHONY: bench-store
 
-# The start of `tripod dev` beside kube-apiserver with etcd (docs/internals/tests/measurements.md).
+# The start of `tripod dev` beside kube-apiserver with etcd.
 bench-dev: tripod
 	$(top_srcdir)/tests/bench/bench-dev --build $(abs_top_builddir) $(BENCH_DEV_FLAGS)
 .PHONY: bench-dev
