@@ -150,6 +150,22 @@ static const struct {
 	  "delete pods n/double\n"
 	  "  then Normal SuccessfulDelete: Deleted pod: double\n"
 	  "rerun with results\n" },
+	{ "an adopted Pod counts as a neighbour on its node", &replica_set_controller,
+	  SET("r", "," OWNED("Deployment", "apps/v1", "d"),
+	      "'replicas':2,'selector':{'matchLabels':{'a':'b'}}," TEMPLATE("'a':'b'", "i"), "")
+		  POD("alone", OF_R, ",'nodeName':'y'", READY_NOW) POD("double", OF_R, BOUND, READY)
+			  POD("orphan",
+			      ",'labels':{'a':'b'},'annotations':{"
+			      "'controller.kubernetes.io/pod-deletion-cost':'5'}",
+			      BOUND, READY),
+	  "r", "",
+	  "check replicasets n/r\n"
+	  "patch pods n/orphan "
+	  "{'metadata':{'ownerReferences':[{'apiVersion':'apps/v1','kind':'ReplicaSet','name':'r',"
+	  "'uid':'u-r','controller':true,'blockOwnerDeletion':true}],'uid':'u-orphan'}}\n"
+	  "delete pods n/double\n"
+	  "  then Normal SuccessfulDelete: Deleted pod: double\n"
+	  "rerun with results\n" },
 	{ "an orphan that fits is adopted, a child that fits no more released",
 	  &replica_set_controller,
 	  SET_R("1") POD("orphan", ",'labels':{'a':'b'}", BOUND, READY) POD(
