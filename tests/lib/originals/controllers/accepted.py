@@ -63,7 +63,8 @@ def on_delete_update_completes(ours, theirs):
     if dig(own, "spec.updateStrategy.type") != "OnDelete":
         return False
     status = own["status"]
-    return (status.get("updatedReplicas", 0) == own["spec"]["replicas"] and status["currentRevision"] == status["updateRevision"]
+    is_complete = all(status.get(count, 0) == own["spec"]["replicas"] for count in ("replicas", "updatedReplicas", "readyReplicas"))
+    return (is_complete and status["currentRevision"] == status["updateRevision"]
             and status["currentRevision"] != dig(theirs.get("StatefulSet web"), "status.currentRevision")
             and differ_only_in(ours, theirs, "StatefulSet web.status.current", "ControllerRevision "))
 
@@ -73,15 +74,19 @@ def unready_old_pods_are_replaced(ours, theirs):
     original = theirs.get("StatefulSet web")
     if dig(original, "spec.podManagementPolicy") != "Parallel" or dig(original, "spec.updateStrategy.type") != "RollingUpdate":
         return False
+    first = dig(original, "spec.ordinals.start", 0) + dig(original, "spec.updateStrategy.rollingUpdate.partition", 0)
     waiting = [key for key, pod in theirs.items() if pod["kind"] == "Pod" and not (is_ready(pod) or is_deleted(pod) or is_ended(pod))
+               and int(pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"]) >= first
                and pod["metadata"]["labels"]["controller-revision-hash"] != original["status"]["updateRevision"]]
-    return any(ours.get(key) != theirs[key] for key in waiting) and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *waiting)
+    are_replaced = all(ours.get(key) != theirs[key] for key in waiting)
+    return waiting and are_replaced and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *waiting)
 
 
 def deleted_set_gets_no_revision(ours, theirs):
     """Kubernetes creates a revision again that the deletion of its StatefulSet has just removed, and counts by that."""
     own = ours.get("StatefulSet web")
-    return own and is_deleted(own) and differ_only_in(ours, theirs, "ControllerRevision ", "StatefulSet web.status.currentRevision")
+    has_no_more = ours.keys() <= theirs.keys()
+    return own and is_deleted(own) and has_no_more and differ_only_in(ours, theirs, "ControllerRevision ", "StatefulSet web.status.currentRevision")
 
 
 def adopted_daemon_is_outdated(ours, theirs):
