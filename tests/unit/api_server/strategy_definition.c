@@ -99,6 +99,32 @@ TEST(strategy_definition, exactly_one_version_is_stored)
 	STRATEGY_CHECK_ALL(versions);
 }
 
+#define TWO_VERSIONS(first_type, second_type, second_subresources)                                 \
+	VERSIONS("{name: v1, storage: true, schema: {openAPIV3Schema: {type: " first_type "}}}, "  \
+		 "{name: v2, schema: {openAPIV3Schema: {type: " second_type                        \
+		 "}}, subresources: {" second_subresources "}}",                                   \
+		 "v1")
+#define NO_OBJECT(at)                                                                              \
+	at ".openAPIV3Schema.type: Invalid value: \"string\": must be object at the root"
+#define NO_OBJECT_FOR_STATUS(at)                                                                   \
+	"[" at                                                                                     \
+	".openAPIV3Schema.type: Invalid value: \"string\": only \"object\" is allowed as the "     \
+	"type at the root of the schema if the status subresource is enabled, " NO_OBJECT(at) "]"
+
+static const struct strategy_case roots[] = {
+	{ CRD, NULL, TWO_VERSIONS("string", "string", ""), NO_OBJECT("spec.validation"), NULL },
+	{ CRD, NULL, TWO_VERSIONS("string", "string", "status: {}"),
+	  NO_OBJECT_FOR_STATUS("spec.validation"), NULL },
+	{ CRD, NULL, TWO_VERSIONS("object", "string", "status: {}"),
+	  NO_OBJECT_FOR_STATUS("spec.versions[1].schema"), NULL },
+	{ CRD, NULL, TWO_VERSIONS("object, minProperties: 1", "object", "status: {}"), "", NULL },
+};
+
+TEST(strategy_definition, status_restricts_only_the_schema_that_its_version_uses)
+{
+	STRATEGY_CHECK_ALL(roots);
+}
+
 #define CONVERTED(text)                                                                            \
 	"{metadata: {name: things.x.io}, spec: {conversion: " text ", group: x.io, scope: "        \
 	"Namespaced, names: {plural: things, singular: thing, kind: Thing, listKind: ThingList}, " \
