@@ -20,6 +20,7 @@ UNCOMPARED_FIELDS = {
     "ValidatingAdmissionPolicy": [("status", "typeChecking"), ("status", "observedGeneration")],
 }
 OPTIONAL_KEYS = {"secrets": "name", "conditions": "type"}
+TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "integer": (int, float), "number": (int, float)}
 DELIBERATE, BUG, NEWER = "deliberate", "bug of Kubernetes", "changed since 1.34"
 ACCEPTED = []
 
@@ -111,6 +112,21 @@ def has_keyless_item(content):
     return False
 
 
+def has_wrong_type(schema, value):
+    if value is not None and not isinstance(value, TYPES.get(schema.get("type"), object)):
+        return True
+    members = schema.get("properties", {})
+    return any(has_wrong_type(members.get(step) or schema.get("items", {}), inner) for step, inner in trees.children(value))
+
+
+def has_lost_owners(d):
+    if d.theirs.owners != [{}]:
+        return False
+    if d.kind.is_custom and isinstance(d.request.body, dict) and has_wrong_type(d.kind.schema, d.request.body):
+        return True
+    return any(has_keyless_item(content) for content in (d.request.body, d.before, d.ours.content))
+
+
 # ---- Tripod is deliberately different ----
 
 @accept(DELIBERATE)
@@ -128,17 +144,19 @@ def unchanged_field_keeps_its_owners(d):
     """Kubernetes moves it to the writer in those cases too, and keeps owners of a map or list that an apply has emptied."""
     if d.level != "owners" or d.request.method not in ("POST", "PUT", "PATCH"):
         return False
+    if has_lost_owners(d):
+        return False
     before, ours, theirs = (owners.claims(entries) for entries in (d.owners_before, d.ours.owners[0], d.theirs.owners[0]))
 
     def is_explained(manager, field):
         is_kept = ((manager, field) in ours) == ((manager, field) in before)
         if is_ignored(d, field):
-            return is_kept
+            return is_kept and is_unchanged(d, manager, field)
         if not d.before or is_applier(d, manager):  # An applier owns what it has sent, changed or not.
             return False
         if is_kept:
             return is_unchanged(d, manager, field)
-        is_emptied = not any(other[:len(field)] == field for _, other in ours)
+        is_emptied = not any(owners.values_of(d.ours.content, field)) and not any(other[:len(field)] == field for _, other in ours)
         had_content = any(other[:len(field)] == field != other for _, other in before)
         return is_apply(d) and (manager, field) in theirs and had_content and is_emptied
 
@@ -220,6 +238,20 @@ def stored_error_refuses_no_update(d):
     if d.kind.name != "Thing" or not (trees.get(old, "free") or trees.get(old, "inner")) or not only_refused_for(d.theirs, "^(spec|<nil>)"):
         return False
     return new.get("replicas", 0) == old.get("size") if subresource_of(d) == "scale" else old == new
+
+
+@accept(DELIBERATE)
+def stored_status_refuses_no_update(d):
+    """Kubernetes stores a swap capacity below 1, or two states of one container, and then refuses writes that leave them unchanged."""
+    if not d.before or statuses(d) != (200, 422):
+        return False
+    old, new = d.before.get("status"), d.ours.content.get("status")
+    if only_refused_for(d.theirs, r"^metadata\.nodeSwapStatus\.capacity$"):
+        return old == new
+    if not only_refused_for(d.theirs, r"^status\.\w+Statuses\[\d+\]\.state$"):
+        return False
+    lists = {re.search(r"\w+Statuses", field)[0] for field, _ in d.theirs.causes}
+    return all(old.get(name) == new.get(name) for name in lists)
 
 
 @accept(DELIBERATE)
@@ -333,8 +365,24 @@ def custom_object_is_checked_as_stored(d):
 
 
 @accept(BUG)
-def disabled_field_of_a_status(d):
-    """Tripod drops the fields of a feature that is off everywhere. Kubernetes forgets this one."""
+def applied_empty_list_keeps_its_parent(d):
+    """Kubernetes prunes an applied object that has only empty lists, so it misses required fields until the apply is repeated."""
+    if not is_apply(d) or not d.before or statuses(d) != (422, 200):
+        return False
+
+    def is_pruned(parent):
+        members = [member for value in values_at(d.request.body, parent) if isinstance(value, dict) for member in value.values()]
+        return members and all(member == [] for member in members) and not values_at(d.theirs.content, parent)
+
+    causes = [(field, reason) for field, reason in d.ours.causes if field != "<nil>"]
+    return causes and all(reason == "FieldValueRequired" and is_pruned(field.rpartition(".")[0]) for field, reason in causes)
+
+
+@accept(BUG)
+def disabled_field_is_dropped(d):
+    """Tripod drops the fields of a feature that is off everywhere. Kubernetes forgets the status of a pod and templates of claims."""
+    if only_at(d, r"\.volumeClaimTemplate(s\[\d+\])?\.spec\.dataSourceRef$"):
+        return all(ours == ABSENT and theirs.get("namespace") for _, ours, theirs in d.places)
     return only_at(d, r"Statuses\[\d+\]\.stopSignal$")
 
 
@@ -369,9 +417,9 @@ def external_name_has_no_traffic_policy(d):
 
 @accept(BUG)
 def owners_outlast_an_unfit_value(d):
-    """Kubernetes drops all managedFields if an item lacks its key, and then fails every apply."""
+    """Kubernetes drops all managedFields if an ignored part has a wrong type, or if an item lacks its key, which then fails every apply."""
     if d.level == "owners":
-        return d.theirs.owners == [{}] and (has_keyless_item(d.request.body) or has_keyless_item(d.before) or has_keyless_item(d.ours.content))
+        return has_lost_owners(d)
     return is_apply(d) and statuses(d) == (200, 500) and "omits" in d.theirs.message and has_keyless_item(d.before)
 
 
@@ -420,7 +468,7 @@ def resources_of_a_suspended_job(d):
 
 
 @accept(NEWER)
-def nobody_owns_absent_devices(d):
+def absent_devices_have_no_owner(d):
     """1.34 writes a null in their place."""
     return d.kind.name == "ResourceSlice" and differing_fields(d) == {".spec.devices"} and d.ours.is_success and not d.ours.content["spec"]["devices"]
 
@@ -448,4 +496,5 @@ def counters_have_slices_of_their_own(d):
         return False
     if d.ours.is_success:
         return only_refused_for(d.theirs, r"\.consumesCounters")
-    return only_refused_for(d.ours, "^spec$") and all(d.theirs.content["spec"].get(name) for name in ("devices", "sharedCounters"))
+    given = [name for name in ("devices", "sharedCounters") if d.theirs.content["spec"].get(name) or trees.get(d.request.body, "spec", name) == []]
+    return only_refused_for(d.ours, "^spec$") and len(given) == 2
