@@ -69,10 +69,20 @@ static bool uses_gate(struct type t, const struct value *v, const char *gate)
 
 static bool drop_below(struct drop *d, struct type t, struct value *v);
 
+/*
+ * An empty namespace needs no feature. An update cannot add it, because earlier releases have
+ * dropped such references from immutable fields.
+ */
+static bool is_new_local_reference(const struct drop *d, struct type t, const struct value *v)
+{
+	return d->old == NULL && type_eq(t, type_builtin(K8S_CORE_V1_TYPED_OBJECT_REFERENCE)) &&
+	       value_empty(value_get(v, "namespace"));
+}
+
 /* Returns true if a field was dropped and the rest of the value is not worth keeping. */
 static bool drop_element(struct drop *d, struct type inner, struct value *v)
 {
-	if (!drop_below(d, inner, v))
+	if (is_new_local_reference(d, inner, v) || !drop_below(d, inner, v))
 		return false;
 	/*
 	 * A reference to another namespace is useless without it (CrossNamespaceVolumeDataSource).

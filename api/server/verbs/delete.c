@@ -91,7 +91,7 @@ static void set_propagation(struct api_request *r, struct value *meta)
 		orphan = orphan || !foreground;
 	}
 	if (strcmp(kind_default, "Unsupported") == 0)
-		return;
+		orphan = foreground = false;
 	set_finalizer(r, meta, FINALIZER_ORPHAN, orphan);
 	set_finalizer(r, meta, FINALIZER_FOREGROUND, foreground);
 }

@@ -137,6 +137,7 @@ def check_metadata():
     stores("status_of_a_level_keeps_all_metadata", level.patch("/status", metadata={"generateName": "a"}), "metadata.generateName", None)
     node = create("v1", "Node", False)
     stores("node_has_no_dynamic_configuration", node.patch("/status", status={"config": {"error": "a"}}), "status.config", None)
+    stores("empty_allocatable_is_the_capacity", node.patch("/status", status={"capacity": {"cpu": "1"}, "allocatable": {}}), "status.allocatable.cpu", "1")
     stores("deleted_node_is_not_returned", node.delete(), "kind", "Status")
     refuses("negative_swap", node.apply(status={"nodeInfo": {"swap": {"capacity": -1}}}), "metadata.nodeSwapStatus.capacity")
 
@@ -144,6 +145,8 @@ def check_metadata():
     stores("empty_required_list_is_owned", role, "metadata.managedFields.0.fieldsV1", {"f:rules": {}})
     account = create("v1", "ServiceAccount", metadata={"finalizers": ["orphan"]})
     stores("deleted_object_is_shown_as_stored", account.delete(propagationPolicy="Background"), "metadata.finalizers", ["orphan"])
+    event = create("v1", "Event", metadata={"finalizers": ["orphan", "a.test/b"]}, involvedObject={"namespace": "default"})
+    stores("event_waits_for_no_collector", event.delete(propagationPolicy="Foreground"), "metadata.finalizers", ["a.test/b"])
 
     space = create("v1", "Namespace", False)
     body = {"metadata": {"name": space.name, "labels": {"a": "b"}}, "spec": {"finalizers": ["a.test/b"]}}
@@ -269,6 +272,12 @@ def check_storage():
     stores("unsupported_source_is_dropped_again", claim.apply(**content), "spec.dataSource", None)
     refuses("class_differs_from_its_annotation", claim.patch(spec={"storageClassName": "b"}), "spec")
     stores("class_moves_to_the_spec", claim.patch(metadata={"annotations": {beta: None}}, spec={"storageClassName": "a"}), "spec.storageClassName", "a")
+    source = {"apiGroup": "a.test", "kind": "A", "name": "a", "namespace": ""}
+    claim = create("v1", "PersistentVolumeClaim", spec={**CLAIM, "dataSourceRef": source})
+    stores("source_with_an_empty_namespace", claim.patch(metadata={"labels": {"a": "b"}}), "spec.dataSourceRef", source)
+    templates = [{"metadata": {"name": "a"}, "spec": {**CLAIM, "dataSourceRef": source}}]
+    stores("template_with_an_empty_namespace", Object("apps/v1", "StatefulSet").apply(spec={**WORKLOAD, "replicas": 0, "volumeClaimTemplates": templates}),
+           "spec.volumeClaimTemplates.0.spec.dataSourceRef", source)
 
     spec = {"accessModes": ["ReadWriteOncePod", "ReadWriteOncePod"], "capacity": {"storage": "1"}, "storageClassName": "unused"}
     iscsi = {"targetPortal": "a.test", "iqn": "iqn.2020-01.test.a:b", "lun": 0}

@@ -239,6 +239,10 @@ TEST(strategy_meta, new_objects_get_initial_values)
 		    "{spec: {dataSource: {kind: X, name: x, apiGroup: a.b}}}",
 		    "{\"volumeMode\":\"Filesystem\"}", NULL },
 		  "spec" },
+		{ { "v1 PersistentVolumeClaim", "{spec: {dataSource: {name: x}}}",
+		    "{spec: {dataSource: {name: x}}}",
+		    "{\"dataSource\":{\"name\":\"x\"},\"volumeMode\":\"Filesystem\"}", NULL },
+		  "spec" },
 		{ { "v1 LimitRange", NULL, "{metadata: {name: ''}}", "\"u\"", NULL },
 		  "metadata.name" },
 	};

@@ -196,22 +196,26 @@ static void validate_node_status(const struct value *object, const struct value 
 	check_changes(e, object, old);
 }
 
-/* Dynamic kubelet configuration was removed from Kubernetes. */
+static void prepare_node_status(struct api_request *r)
+{
+	struct value *status = value_get(&r->object, "status");
+
+	if (status == NULL)
+		return;
+	/* Dynamic kubelet configuration was removed from Kubernetes. */
+	value_remove(status, "config");
+	/* An empty map is not stored, so the default applies: the capacity. */
+	if (value_count(value_get(status, "allocatable")) == 0)
+		value_remove(status, "allocatable");
+}
+
 static void prepare_node(struct api_request *r)
 {
-	struct value *spec = value_get(&r->object, "spec"),
-		     *status = value_get(&r->object, "status");
+	struct value *spec = value_get(&r->object, "spec");
 
 	if (spec != NULL)
 		value_remove(spec, "configSource");
-	if (status != NULL)
-		value_remove(status, "config");
-}
-
-static void prepare_node_status(struct api_request *r)
-{
-	if (value_path(&r->object, "status.config") != NULL)
-		value_remove(value_get(&r->object, "status"), "config");
+	prepare_node_status(r);
 }
 
 const struct strategy node_strategy = {

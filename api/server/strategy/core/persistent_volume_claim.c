@@ -267,7 +267,7 @@ static void mirror_sources(struct arena *a, struct value *spec, const struct val
 	if (ref == NULL && value_get(spec, "dataSource") != NULL)
 		value_set(a, spec, "dataSourceRef", value_copy(a, value_get(spec, "dataSource")));
 	else if (ref != NULL && value_get(spec, "dataSource") == NULL)
-		value_set(a, spec, "dataSource", value_copy(a, ref));
+		value_remove(value_set(a, spec, "dataSource", value_copy(a, ref)), "namespace");
 }
 
 /* For backwards compatibility, unsupported kinds in dataSource are dropped instead of rejected
@@ -297,10 +297,16 @@ static void prepare_claim_create(struct api_request *r)
 
 static void prepare_claim_update(struct api_request *r)
 {
-	if (value_path(&r->old, "spec.dataSource") == NULL &&
-	    value_path(&r->old, "spec.dataSourceRef") == NULL)
-		drop_unsupported_source(value_need_object(r->a, &r->object, "spec"));
-	mirror_sources(r->a, value_need_object(r->a, &r->object, "spec"), &r->old);
+	struct value *spec = value_need_object(r->a, &r->object, "spec");
+
+	if (value_path(&r->old, "spec.dataSourceRef") == NULL) {
+		/* Earlier releases have stored such claims. A copy would change the immutable spec. */
+		if (value_path(&r->old, "spec.dataSource") != NULL &&
+		    value_get(spec, "dataSource") != NULL)
+			return;
+		drop_unsupported_source(spec);
+	}
+	mirror_sources(r->a, spec, &r->old);
 }
 
 const struct strategy persistent_volume_claim_strategy = {
