@@ -229,10 +229,14 @@ def finalize_keeps_metadata(d):
 
 @accept(DELIBERATE)
 def stored_error_refuses_no_update(d):
-    """Kubernetes refuses the unchanged spec of a pod that a Binding has made static, or an unchanged one with free-form members."""
+    """Kubernetes refuses the unchanged spec of a pod that a Binding has annotated wrongly, or an unchanged one with free-form members."""
     if not d.before or statuses(d) != (200, 422):
         return False
     old, new = d.before.get("spec"), d.ours.content.get("spec")
+    if d.kind.name == "Pod" and only_refused_for(d.theirs, r"^metadata\.annotations\[.*\]$"):
+        keys = [field.partition("[")[2][:-1] for field, _ in d.theirs.causes]
+        old_notes, new_notes = (pod["metadata"].get("annotations", {}) for pod in (d.before, d.ours.content))
+        return old == new and all(key in old_notes and old_notes[key] == new_notes.get(key) for key in keys)
     if d.kind.name == "Pod":
         return old == new and only_refused_for(d.theirs, r"^\[\]$") and "static pods do not support resource claims" in d.theirs.message
     if d.kind.name != "Thing" or not (trees.get(old, "free") or trees.get(old, "inner")) or not only_refused_for(d.theirs, "^(spec|<nil>)"):
@@ -319,9 +323,13 @@ def apply_to_the_scale_of_a_custom_kind(d):
 
 
 @accept(BUG)
-def apply_does_not_cut_numbers(d):
-    """Kubernetes stores 2147483648 in a field of 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
-    return is_apply(d) and d.ours.status == 500 and d.theirs.is_success and any(value == 2**31 for _, value in trees.walk(d.request.body))
+def patch_does_not_cut_numbers(d):
+    """An apply or strategic patch in Kubernetes stores 2147483648 in 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
+    if not d.theirs.is_success or not any(value == 2**31 for _, value in trees.walk(d.request.body)):
+        return False
+    if "strategic" in d.request.media:
+        return only_refused_for(d.ours, "^patch$") and not any(value == 2**31 for _, value in trees.walk(d.theirs.content))
+    return is_apply(d) and d.ours.status == 500
 
 
 @accept(BUG)
@@ -405,6 +413,13 @@ def dry_delete_answers_like_a_real_one(d):
     """If it would drop the last finalizer, Kubernetes answers with an empty object."""
     return (d.request.method == "DELETE" and trees.get(d.request.body, "dryRun") and d.level == "object"
             and d.theirs.content["kind"] != "Status" and not trees.get(d.theirs.content, "metadata", "name"))
+
+
+@accept(BUG)
+def delete_meets_its_precondition(d):
+    """If it drops the last finalizer of a terminating object, Kubernetes checks the right resourceVersion again, as an empty one."""
+    return (d.request.method == "DELETE" and statuses(d) == (200, 409) and "ResourceVersion in precondition: ," in d.theirs.message
+            and trees.get(d.request.body, "preconditions", "resourceVersion") == d.before["metadata"]["resourceVersion"])
 
 
 @accept(BUG)
