@@ -346,7 +346,8 @@ static struct err *settle_embedded(struct pass *p, struct member *m, bool *ret_k
 		keep_valid_metadata(p, &m->value);
 		return NULL;
 	}
-	if (!structural_is_meta(member_key(m)) || m->value.type == VALUE_STRING || p->applied)
+	if (!structural_is_meta(member_key(m)) || m->value.type == VALUE_STRING ||
+	    (p->applied && m->value.type == VALUE_NULL))
 		return NULL;
 	*ret_keep = false;
 	if (p->stored)

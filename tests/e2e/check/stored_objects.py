@@ -99,6 +99,8 @@ def check_custom_objects():
     check("scale_spares_a_version_without_one", "f:size" in fields, fields)
     stores("applied_null_for_an_absent_status", thing.apply(below="/status", status=None), "status", None)
     stores("applied_status_ignores_the_spec", thing.apply(below="/status", spec={"inner": {"kind": None}}, status={"a": 1}), "status.a", 1)
+    mistyped = thing.apply(below="/status", spec={"inner": {"kind": ["a"]}}, status={"a": 1})
+    check("applied_status_checks_types_in_the_spec", mistyped.status >= 400, mistyped.body)
     refuses("applied_null_for_the_status", thing.apply(below="/status", status=None), "status")
     must(thing.patch(spec={"free": {"a": [1]}}))
     stores("applied_null_replaces_a_free_list", thing.apply(spec={"free": {"a": None}}), "spec.free", {"a": None})
