@@ -17,7 +17,7 @@ dist_selinux_DATA = dist/tripod.cil dist/tripod-targeted.cil
 doc_DATA = $(srcdir)/README.md $(srcdir)/CONTRIBUTING.md $(srcdir)/SECURITY.md $(srcdir)/LICENSE
 manualdir = $(docdir)
 nobase_dist_manual_DATA = $(wildcard $(srcdir)/docs/*.md $(srcdir)/docs/*.png $(srcdir)/docs/*/*.md \
-	$(srcdir)/docs/internals/*/*.md)
+	$(srcdir)/docs/*.svg $(srcdir)/docs/internals/*/*.md)
 examplesdir = $(docdir)/examples
 examples_DATA = $(wildcard $(srcdir)/examples/*.yaml $(srcdir)/examples/*.md)
 
