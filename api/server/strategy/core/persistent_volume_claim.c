@@ -253,6 +253,14 @@ static void validate_claim_status(const struct value *object, const struct value
 
 /* ---- preparation ---- */
 
+static struct value without_namespace(struct arena *a, const struct value *ref)
+{
+	struct value local = value_copy(a, ref);
+
+	value_remove(&local, "namespace");
+	return local;
+}
+
 /* dataSource and dataSourceRef have the same content. References to other namespaces need a feature
  * gate that is off. */
 static void mirror_sources(struct arena *a, struct value *spec, const struct value *old)
@@ -267,7 +275,7 @@ static void mirror_sources(struct arena *a, struct value *spec, const struct val
 	if (ref == NULL && value_get(spec, "dataSource") != NULL)
 		value_set(a, spec, "dataSourceRef", value_copy(a, value_get(spec, "dataSource")));
 	else if (ref != NULL && value_get(spec, "dataSource") == NULL)
-		value_remove(value_set(a, spec, "dataSource", value_copy(a, ref)), "namespace");
+		value_set(a, spec, "dataSource", without_namespace(a, ref));
 }
 
 /* For backwards compatibility, unsupported kinds in dataSource are dropped instead of rejected
