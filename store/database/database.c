@@ -431,22 +431,37 @@ static struct err *open_with_checksums(struct database *db)
 	return sql_open(db->path, db->vfs, flags, &db->sql);
 }
 
+/*
+ * False is no verdict before a checkpoint: the log may have a page that is torn or missing in the
+ * file.
+ */
+static bool are_pages_intact(struct sql *s)
+{
+	struct err *e = database_check_pages(s);
+	const bool are_intact = e == NULL;
+
+	err_free(e);
+	return are_intact;
+}
+
 static struct err *open_connection(struct database *db, struct machine *m,
 				   struct database_meta *ret_meta)
 {
-	bool durable;
+	bool durable, has_intact_pages;
 
 	TRY(database_redo_log(db->path, db->vfs));
 	TRY(open_with_checksums(db));
 	db->sql.vfs->is_only_writer = true;
 	TRY(sql_enlarge_cache(&db->sql));
+	/* The kernel reads ahead for this check, but not for the next one, which jumps about. */
+	has_intact_pages = are_pages_intact(&db->sql);
 	TRY(database_check_structure(&db->sql));
 	TRY(set_pragmas(&db->sql));
 	sqlite3_wal_hook(db->sql.db, on_wal, db);
 	TRY(database_timeline_upgrade(db));
 	/* The file's contents may be in the page cache only; a checkpoint syncs it. */
 	TRY(database_checkpoint(db, &durable));
-	if (durable)
+	if (durable && !has_intact_pages)
 		TRY(database_check_pages(&db->sql));
 	TRY(database_measure(&db->sql, &db->db_bytes, &db->db_used));
 	TRY(database_load(&db->sql, m, ret_meta, &db->swept_id, &db->swept_revision));
