@@ -28,4 +28,5 @@ def measure(cluster):
     ready = next(entry for entry in quantiles if entry["quantileName"] == "Ready")
     summary = json.loads((directory / "jobSummary.json").read_text())[0]
     churn = datetime.fromisoformat(summary["churnEndTimestamp"]) - datetime.fromisoformat(summary["churnStartTimestamp"])
-    return {"latency": ready["avg"] / 1000, "latency-p99": ready["P99"] / 1000, "churn": churn.total_seconds()}
+    pods = json.loads((directory / "podLatencyMeasurement-pods.json").read_text())  # It omits those that it has not seen ready.
+    return {"pods": len(pods), "latency": ready["avg"] / 1000, "latency-p99": ready["P99"] / 1000, "churn": churn.total_seconds()}

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The seconds until a cluster is ready: after its installation, and after power cuts."""
 import functools
+import random
+import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
@@ -10,6 +12,8 @@ from rival import wait_for
 from . import application
 
 CALM_SECONDS = 15  # A cut hits a cluster that has finished its last recovery.
+CUTS = 3
+PAUSE_SECONDS = (2, 6)  # Between cuts. The range spans a heartbeat, whose phase would otherwise follow from the machine's return.
 
 
 def seconds_until(begun, what, condition):
@@ -57,16 +61,16 @@ def measure_outage(cluster):
     conditions = {
         "outage-api": [functools.partial(cluster.get, f"{application.DEPLOYMENTS}/web", machine) for machine in cluster.machines],
         "outage-request": [functools.partial(application.answers, machine) for machine in cluster.machines],
-        "outage-whole": [is_whole],
     }
     with ThreadPoolExecutor(sum(map(len, conditions.values()))) as pool:
         times = {key: pool.map(functools.partial(seconds_until, begun, key), each) for key, each in conditions.items()}
-        return {key: min(seconds) for key, seconds in times.items()}
+        figures = {key: min(seconds) for key, seconds in times.items()}
+    wait_for("all replicas", is_whole)  # Not earlier: lists of pods would slow the recovery.
+    return figures
 
 
 def lose_machine(cluster):
     """The seconds until the others have all replicas. The machine is no leader, and stays off."""
-    time.sleep(CALM_SECONDS)
     leaders = cluster.leaders()
     lost = next(machine for machine in reversed(cluster.machines) if machine.name not in leaders)
     asked = next(machine for machine in cluster.machines if machine is not lost)
@@ -77,14 +81,33 @@ def lose_machine(cluster):
     missing = count_missing()
     if missing <= 0:
         raise RuntimeError(f"{lost.name} runs no replica")
-    print(f"{lost.name} loses power with {missing} replicas")
     begun = time.monotonic()
     lost.power_off()
-    return seconds_until(begun, "all replicas", lambda: count_missing() <= 0)
+    seconds = seconds_until(begun, "all replicas", lambda: count_missing() <= 0)
+    print(time.strftime("%T"), f"the {missing} replicas of {lost.name} are replaced after {seconds:.2f} s")
+    return seconds
 
 
-def measure_failover(cluster):
-    return {"failover": lose_machine(cluster)}
+def return_machine(cluster):
+    lost = next(machine for machine in cluster.machines if not machine.init)
+    lost.power_on()
+    cluster.start(lost)
+    wait_for(f"the API of {lost.name}", lambda: cluster.get(application.NAMESPACE, lost))
+    application.spread_again(cluster, lost)
+
+
+def median_of_cuts(cluster, cuts):
+    time.sleep(CALM_SECONDS)
+    seconds = [lose_machine(cluster)]
+    while len(seconds) < cuts:
+        return_machine(cluster)
+        time.sleep(random.uniform(*PAUSE_SECONDS))
+        seconds.append(lose_machine(cluster))
+    return statistics.median(seconds)
+
+
+def measure_failover(cluster, cuts=CUTS):
+    return {"failover": median_of_cuts(cluster, cuts)}
 
 
 def measure_tuned_failover(k0s):
@@ -95,6 +118,6 @@ def measure_tuned_failover(k0s):
     application.remove_pods(k0s, next(machine for machine in k0s.machines if machine.init))
     cut_and_restore_power(k0s)
     start_daemons(k0s)
-    wait_for("the removal of the old pods", lambda: not k0s.get(f"{application.NAMESPACE}/pods")["items"])
+    wait_for("the removal of the old pods", lambda: not application.list_pods(k0s))
     application.start_pods(k0s)
-    return {"tuned": lose_machine(k0s)}
+    return {"tuned": median_of_cuts(k0s, CUTS)}
