@@ -15,6 +15,7 @@ def is_ready(pod_or_node):
 
 class Distribution(abc.ABC):
     admin_directory: str  # It has admin.conf.
+    needed_programs: tuple  # Names or paths.
     log_directories = ("/var/log",)
 
     def __init__(self, site, machines):

@@ -2,6 +2,7 @@
 """k0s without embedded programs. The plugins bridge and host-local with static routes replace kube-router."""
 import http.client
 import json
+import sys
 from pathlib import Path
 
 from servers import run
@@ -13,7 +14,8 @@ from .waiting import wait_for
 
 PROGRAMS = ("k0s", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
             "containerd", "containerd-shim", "containerd-shim-runc-v2", "runc")
-PLUGINS = ("bridge", "host-local", "loopback")
+XTABLES = ("xtables-nft-multi", "xtables-legacy-multi")
+PLUGINS = [f"/usr/lib/cni/{name}" for name in ("bridge", "host-local", "loopback")]
 LEFT_OUT = ("konnectivity-server", "metrics-server", "update-prober")
 TOKEN = "/etc/k0s/token"
 # Lowering an OOM score needs a capability that root may lack in a container.
@@ -30,6 +32,12 @@ exec {CONFINEMENT}/cover-kernel /usr/local/bin/kubelet "$@"
 """
 
 
+def refuse_embedded_programs(k0s):
+    """An embedded kubelet would replace KUBELET, and change the kernel parameters of the host. Go records the tags of a build."""
+    if b"noembedbins" not in Path(k0s).read_bytes():
+        sys.exit(f"{k0s} is not a k0s without embedded programs")
+
+
 def pod_range(machine):
     return f"10.244.{machine.number - 1}.0/24"
 
@@ -42,6 +50,7 @@ def describe_network(machine):
 
 class K0s(Distribution):
     admin_directory = "/var/lib/k0s/pki"
+    needed_programs = (*PROGRAMS, *XTABLES, *PLUGINS, "kube-proxy", "coredns", "tripod-pause")
 
     def __init__(self, site, machines):
         super().__init__(site, machines)
@@ -57,11 +66,12 @@ class K0s(Distribution):
         publish("pause", {"/pause": find("tripod-pause")}, Entrypoint=["/pause"], User="65535")
 
     def install(self):
+        refuse_embedded_programs(self.site.find("k0s"))
         self.publish_images()
         for machine in self.machines:
             machine.install(map(self.site.find, PROGRAMS))
-            machine.install(map(self.site.find, ("xtables-nft-multi", "xtables-legacy-multi")), "/var/lib/k0s/bin")
-            machine.install((f"/usr/lib/cni/{name}" for name in PLUGINS), "/opt/cni/bin")
+            machine.install(map(self.site.find, XTABLES), "/var/lib/k0s/bin")
+            machine.install(PLUGINS, "/opt/cni/bin")
             machine.write("/var/lib/k0s/bin/kubelet", KUBELET, 0o755)
             machine.write("/etc/k0s/containerd.d/site.toml", CONTAINERD)
             machine.write("/etc/cni/net.d/10-pods.conflist", json.dumps(describe_network(machine)))

@@ -26,7 +26,13 @@ REGISTRY = f"{GATEWAY}:{REGISTRY_PORT}"
 def confine_self():
     """Executes the running script again below `confine`, unless it is there."""
     if "OUTER_NAMESPACES" not in os.environ:
+        if os.geteuid() != 0:
+            sys.exit("run this as root")
         os.execv(CONFINEMENT / "confine", ["confine", sys.executable, "-B", *sys.argv])
+
+
+def join_search_path(directories):
+    return os.pathsep.join([*map(str, directories), os.environ["PATH"]])
 
 
 class Resolver(socketserver.BaseRequestHandler):
@@ -50,7 +56,7 @@ class Site(contextlib.ExitStack):
     def __init__(self, directories):
         assert "OUTER_NAMESPACES" in os.environ, "call confine_self() first"
         super().__init__()
-        self.search_path = os.pathsep.join([*map(str, directories), os.environ["PATH"]])
+        self.search_path = join_search_path(directories)
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tripod-rival.")))
         run("ip", "link", "add", "br0", "up", "address", "02:00:00:00:00:fe", "type", "bridge")
         self.callback(run, "ip", "link", "delete", "br0")

@@ -11,11 +11,12 @@ TRIPOD = ("env", "TRIPOD_MASTER_USER=64123", "tripod")  # As with its service, t
 
 class Tripod(Distribution):
     admin_directory = "/etc/tripod"
+    needed_programs = ("tripod", "tripod-pause", "runc", "conmon")
     log_directories = ("/var/log", "/var/lib/tripod/log")
 
     def install(self):
         for machine in self.machines:
-            machine.install(map(self.site.find, ("tripod", "tripod-pause", "runc", "conmon")))
+            machine.install(map(self.site.find, self.needed_programs))
             machine.write("/etc/tripod/registries.yaml", json.dumps({"mirrors": {REGISTRY: {"endpoint": [f"http://{REGISTRY}"]}}}))
 
     def form(self):
