@@ -4,8 +4,8 @@ import functools
 import random
 import statistics
 import time
-from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from multiprocessing.pool import ThreadPool
 
 from rival import wait_for
 
@@ -62,8 +62,8 @@ def measure_outage(cluster):
         "outage-api": [functools.partial(cluster.get, f"{application.DEPLOYMENTS}/web", machine) for machine in cluster.machines],
         "outage-request": [functools.partial(application.answers, machine) for machine in cluster.machines],
     }
-    with ThreadPoolExecutor(sum(map(len, conditions.values()))) as pool:
-        times = {key: pool.map(functools.partial(seconds_until, begun, key), each) for key, each in conditions.items()}
+    with ThreadPool(sum(map(len, conditions.values()))) as pool:  # Unlike an executor, it does not delay Ctrl-C.
+        times = {key: pool.imap(functools.partial(seconds_until, begun, key), each) for key, each in conditions.items()}
         figures = {key: min(seconds) for key, seconds in times.items()}
     wait_for("all replicas", is_whole)  # Not earlier: lists of pods would slow the recovery.
     return figures

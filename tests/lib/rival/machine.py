@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
 from servers import run
@@ -31,17 +32,19 @@ def find_cgroups(pid):
 
 
 class Machine:
-    def __init__(self, directory, number):
+    def __init__(self, number):
         self.number = number
         self.name = f"m{number}"
         self.address = f"10.0.0.{number}"
-        self.disk = directory / f"{self.name}.img"
+        self.disk = tempfile.TemporaryFile()  # Without a name, it does not outlast a run that is killed.
         self.confine = self.init = None
-        run("mkfs.ext4", "-q", "-E", "lazy_journal_init", str(self.disk), "20G")
+        run("mkfs.ext4", "-q", "-E", "lazy_journal_init", f"/proc/{os.getpid()}/fd/{self.disk.fileno()}", "20G")
 
     def power_on(self):
-        self.confine = subprocess.Popen([CONFINEMENT / "confine", HERE / "boot", self.name, self.address, GATEWAY, self.disk],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=ENVIRONMENT)
+        """In a session of its own, the machine survives Ctrl-C until its logs are read."""
+        disk = self.disk.fileno()
+        self.confine = subprocess.Popen([CONFINEMENT / "confine", HERE / "boot", self.name, self.address, GATEWAY, f"/proc/self/fd/{disk}"],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=ENVIRONMENT, pass_fds=[disk], start_new_session=True)
         if not self.confine.stdout.readline():
             raise RuntimeError(f"{self.name} does not boot")
         self.init = only_child(only_child(self.confine.pid))

@@ -57,7 +57,7 @@ class Site(contextlib.ExitStack):
         assert "OUTER_NAMESPACES" in os.environ, "call confine_self() first"
         super().__init__()
         self.search_path = join_search_path(directories)
-        self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tripod-rival.")))
+        self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(dir="/run")))  # That of `confine`, which ends with it.
         run("ip", "link", "add", "br0", "up", "address", "02:00:00:00:00:fe", "type", "bridge")
         self.callback(run, "ip", "link", "delete", "br0")
         run("ip", "address", "add", f"{GATEWAY}/24", "dev", "br0")
@@ -94,8 +94,9 @@ class Site(contextlib.ExitStack):
         run(sys.executable, str(HERE.parent / "registry.py"), "push", str(archive), f"http://{REGISTRY}", name, "1")
 
     def add_machines(self, numbers):
-        machines = [Machine(self.directory, number) for number in numbers]
+        machines = [Machine(number) for number in numbers]
         for machine in machines:
+            self.enter_context(machine.disk)
             self.callback(machine.power_off)
             machine.power_on()
         return machines
