@@ -32,7 +32,7 @@ def print_version(path, argument, pattern):
     print(f"{path}: {version}")
 
 
-def check(names, directories):
+def require(names, directories):
     search_path = join_search_path(directories)
     paths = {name: shutil.which(name, path=search_path) for name in (*ALWAYS_NEEDED, *names)}
     if missing := [name for name, path in paths.items() if not path]:
