@@ -26,7 +26,13 @@ REGISTRY = f"{GATEWAY}:{REGISTRY_PORT}"
 def confine_self():
     """Executes the running script again below `confine`, unless it is there."""
     if "OUTER_NAMESPACES" not in os.environ:
+        if os.geteuid() != 0:
+            sys.exit("run this as root")
         os.execv(CONFINEMENT / "confine", ["confine", sys.executable, "-B", *sys.argv])
+
+
+def join_search_path(directories):
+    return os.pathsep.join([*map(str, directories), os.environ["PATH"]])
 
 
 class Resolver(socketserver.BaseRequestHandler):
@@ -50,8 +56,8 @@ class Site(contextlib.ExitStack):
     def __init__(self, directories):
         assert "OUTER_NAMESPACES" in os.environ, "call confine_self() first"
         super().__init__()
-        self.search_path = os.pathsep.join([*map(str, directories), os.environ["PATH"]])
-        self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tripod-rival.")))
+        self.search_path = join_search_path(directories)
+        self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(dir="/run")))  # That of `confine`, which ends with it.
         run("ip", "link", "add", "br0", "up", "address", "02:00:00:00:00:fe", "type", "bridge")
         self.callback(run, "ip", "link", "delete", "br0")
         run("ip", "address", "add", f"{GATEWAY}/24", "dev", "br0")
@@ -88,8 +94,9 @@ class Site(contextlib.ExitStack):
         run(sys.executable, str(HERE.parent / "registry.py"), "push", str(archive), f"http://{REGISTRY}", name, "1")
 
     def add_machines(self, numbers):
-        machines = [Machine(self.directory, number) for number in numbers]
+        machines = [Machine(number) for number in numbers]
         for machine in machines:
+            self.enter_context(machine.disk)
             self.callback(machine.power_off)
             machine.power_on()
         return machines
