@@ -610,8 +610,10 @@ static void open_edge(struct network *n)
 
 void network_reconfigure(struct network *n, const struct config_agent *keys)
 {
-	if (n->dns != NULL)
-		dns_feed_set_cache(n->dns, (uint32_t)keys->dns_cache_s);
+	if (n->dns == NULL)
+		return;
+	dns_feed_set_cache(n->dns, (uint32_t)keys->dns_cache_s);
+	dns_feed_set_node_names(n->dns, keys->dns_node_names);
 }
 
 static void add_running_pod(void *data, const char *ns, const char *name, const char *uid,

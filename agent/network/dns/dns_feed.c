@@ -47,6 +47,7 @@ struct dns_feed {
 	struct edge_message upstreams;
 	struct timespec read_at; /* Modification time of resolv.conf. */
 	int udp_fd, tcp_fd;      /* -1 = not bound; both or none. */
+	bool serves_node_names;
 };
 
 /* ---- names ---- */
@@ -119,7 +120,7 @@ void dns_feed_note(struct dns_feed *f, const struct client_event *event, bool is
 	send_change(f, BYTES_STR(key), is_slice);
 }
 
-/* row NULL: the node is gone. */
+/* row NULL: removes the name. */
 static void send_node(struct dns_feed *f, const char *name, const struct node_row *row)
 {
 	struct edge_message m = { .type = EDGE_DNS_NODE_NAME, .node.name = name };
@@ -131,9 +132,24 @@ static void send_node(struct dns_feed *f, const char *name, const struct node_ro
 	edge_process_send(f->config.edge, &m);
 }
 
+static void send_all_nodes(struct dns_feed *f)
+{
+	MAP_FOR(const struct node_row, row, &f->config.nodes->rows)
+		send_node(f, row->name, f->serves_node_names ? row : NULL);
+}
+
+void dns_feed_set_node_names(struct dns_feed *f, bool are_served)
+{
+	if (f->serves_node_names == are_served)
+		return;
+	f->serves_node_names = are_served;
+	send_all_nodes(f);
+}
+
 void dns_feed_note_node(struct dns_feed *f, const char *name)
 {
-	send_node(f, name, node_rows_get(f->config.nodes, name));
+	if (f->serves_node_names)
+		send_node(f, name, node_rows_get(f->config.nodes, name));
 }
 
 void dns_feed_sweep_nodes(struct dns_feed *f)
@@ -368,8 +384,7 @@ static void on_start(struct edge_part *part)
 	edge_process_send(f->config.edge, &f->upstreams);
 	edge_process_send(f->config.edge, &f->nodes);
 	send_pods(f);
-	MAP_FOR(const struct node_row, row, &f->config.nodes->rows)
-		send_node(f, row->name, row);
+	send_all_nodes(f);
 	send_all_names(f);
 	send_sockets(f);
 }

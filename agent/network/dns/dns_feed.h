@@ -44,6 +44,7 @@ void dns_feed_set_pod(struct dns_feed *f, const char *uid, const char *ns, const
 		      size_t count);
 /* How long answers of upstream servers are kept at most; 0, as at first: not at all. */
 void dns_feed_set_cache(struct dns_feed *f, uint32_t ttl_max_s);
+void dns_feed_set_node_names(struct dns_feed *f, bool are_served);
 /* Call it periodically: binds sockets that are missing, and follows resolv.conf. */
 void dns_feed_check(struct dns_feed *f);
 /* After edge_process_close, in the same turn. */

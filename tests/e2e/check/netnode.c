@@ -413,7 +413,8 @@ int main(int argc, char **argv)
 	struct listener_config control = { .on_accept = on_accept };
 	struct config_agent keys = { .service_cidr = "10.96.0.0/16",
 				     .cluster_dns = "10.96.0.10",
-				     .cluster_domain = "cluster.local" };
+				     .cluster_domain = "cluster.local",
+				     .dns_node_names = true };
 	struct network_config config = { .keys = &keys };
 	struct err *e;
 

@@ -591,6 +591,30 @@ TEST(config, a_setting_precedes_the_file_which_precedes_defaults)
 	config_agent_deinit(&c);
 }
 
+TEST(config, an_existing_cluster_resolves_node_names_only_on_request)
+{
+	static const struct {
+		const char *layers;
+		bool want;
+	} table[] = {
+		{ "{}", false },
+		{ "{defaults: {dnsCacheSeconds: 30}}", false },
+		{ "{settings: {dnsNodeNames: true}}", true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
+		struct value problems = value_object(),
+			     all = config_layers_merge(&a, parse_yaml(&a, "{" AGENT "}"),
+						       parse_yaml(&a, table[i].layers), &problems);
+		struct config_agent c;
+
+		CHECK_OK(config_agent_parse(NULL, &all, &c));
+		CHECK_INT(c.dns_node_names, table[i].want);
+		config_agent_deinit(&c);
+	}
+}
+
 TEST(config, only_live_keys_change_in_a_running_daemon)
 {
 	scoped_arena a = { 0 };
