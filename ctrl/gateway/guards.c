@@ -103,6 +103,14 @@ const char *guards_finish(struct guards *g)
 
 /* ---- one Middleware ---- */
 
+static bool check_reference(struct guards *g, const char *reference)
+{
+	if (guards_is_reference(reference))
+		return true;
+	guards_refuse(g, "\"%.320s\" must have the form NAMESPACE-NAME" PROVIDER, reference);
+	return false;
+}
+
 static void read_chain(struct guards *g, const struct value *v)
 {
 	static const struct guard_field fields[] = { { "middlewares", GUARD_OTHER }, { 0 } };
@@ -114,61 +122,83 @@ static void read_chain(struct guards *g, const struct value *v)
 	if (guards_check_fields(g, v, fields) && value_item_count(list) == 0)
 		guards_refuse(g, "the chain has no list of middlewares");
 	VALUE_FOR(item, list) {
-		const char *name = value_get_cstr(g->a, item, "name"),
-			   *ns = value_get_cstr(g->a, item, "namespace");
+		const char *name = value_get_cstr(g->a, item, "name");
 
 		if (!guards_check_fields(g, item, link))
 			return;
 		if (strchr(name, '@') != NULL)
+			check_reference(g, name);
+	}
+}
+
+static void resolve_chain(struct guards *g, const struct value *v)
+{
+	VALUE_FOR(item, value_get(v, "middlewares")) {
+		const char *name = value_get_cstr(g->a, item, "name"),
+			   *ns = value_get_cstr(g->a, item, "namespace");
+
+		if (g->fault.reason != NULL)
+			return;
+		if (strchr(name, '@') != NULL)
 			guards_add_reference(g, name);
-		else if (g->r != NULL)
+		else
 			guards_add_middleware(g, ns[0] != '\0' ? ns : g->middleware->ns, name);
 	}
 }
 
-static void read_type(struct guards *g, const struct member *m)
-{
-	static const struct {
-		const char *name;
-		/* NULL: the same clients reach the same paths without it. */
-		void (*read)(struct guards *g, const struct value *v);
-	} types[] = {
-		{ "basicAuth", guards_read_basic_auth },
-		{ "buffering", NULL },
-		{ "chain", read_chain },
-		{ "circuitBreaker", NULL },
-		{ "compress", NULL },
-		{ "contentType", NULL },
-		{ "forwardAuth", guards_read_forward_auth },
-		{ "headers", guards_read_headers },
-		{ "ipAllowList", guards_read_allow_list },
-		{ "ipWhiteList", guards_read_allow_list },
-		{ "rateLimit", guards_read_rate_limit },
-		{ "redirectRegex", guards_read_redirect_regex },
-		{ "redirectScheme", guards_read_redirect_scheme },
-		{ "retry", NULL },
-		{ "stripPrefix", guards_read_strip_prefix },
-	};
-	const char *name = arena_text(g->a, member_key(m));
+static const struct middleware_type {
+	const char *name;
+	/* NULL: the same clients reach the same paths without it. */
+	void (*read)(struct guards *g, const struct value *v);
+	/* NULL: the spec alone gives all steps. */
+	void (*resolve)(struct guards *g, const struct value *v);
+} types[] = {
+	{ "basicAuth", guards_read_basic_auth, guards_resolve_basic_auth },
+	{ "buffering", NULL },
+	{ "chain", read_chain, resolve_chain },
+	{ "circuitBreaker", NULL },
+	{ "compress", NULL },
+	{ "contentType", NULL },
+	{ "forwardAuth", guards_read_forward_auth, guards_resolve_forward_auth },
+	{ "headers", guards_read_headers },
+	{ "ipAllowList", guards_read_allow_list },
+	{ "ipWhiteList", guards_read_allow_list },
+	{ "rateLimit", guards_read_rate_limit, guards_resolve_rate_limit },
+	{ "redirectRegex", guards_read_redirect_regex },
+	{ "redirectScheme", guards_read_redirect_scheme },
+	{ "retry", NULL },
+	{ "stripPrefix", guards_read_strip_prefix },
+};
 
-	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
-		if (strcmp(name, types[i].name) != 0)
-			continue;
-		if (types[i].read != NULL)
-			types[i].read(g, &m->value);
-		else
-			guards_warn(g, "%s has no effect", name);
-		return;
+/* Looks at no other object. NULL: there is a fault. */
+static const struct middleware_type *read_spec(struct guards *g, const struct value *spec)
+{
+	const struct member *m;
+
+	if (value_member_count(spec) != 1) {
+		guards_refuse(g, "its spec must have exactly one field");
+		return NULL;
 	}
-	guards_refuse(g, "%.64s is not supported", name);
+	m = value_member_at(spec, 0);
+	for (const struct middleware_type *t = types; t < types + ARRAY_SIZE(types); t++) {
+		if (!bytes_eq_str(member_key(m), t->name))
+			continue;
+		if (t->read != NULL)
+			t->read(g, &m->value);
+		else
+			guards_warn(g, "%s has no effect", t->name);
+		return g->fault.reason == NULL ? t : NULL;
+	}
+	guards_refuse(g, "%.64s is not supported", arena_text(g->a, member_key(m)));
+	return NULL;
 }
 
-static void read_spec(struct guards *g, const struct value *spec)
+static void add_spec(struct guards *g, const struct value *spec)
 {
-	if (value_member_count(spec) != 1)
-		guards_refuse(g, "its spec must have exactly one field");
-	else
-		read_type(g, value_member_at(spec, 0));
+	const struct middleware_type *type = read_spec(g, spec);
+
+	if (type != NULL && type->resolve != NULL)
+		type->resolve(g, value_get(spec, type->name));
 }
 
 struct guards_verdict guards_judge_spec(struct arena *a, const struct value *spec)
@@ -229,7 +259,7 @@ static void read_middleware(struct guards *g, const struct cache_row *row)
 		guards_refuse(g, "its annotation " MIDDLEWARE_NAMESPACES " does not name %s",
 			      g->owner->ns);
 	else
-		read_spec(g, spec);
+		add_spec(g, spec);
 	g->middleware = chain;
 }
 
@@ -319,12 +349,7 @@ void guards_add_reference(struct guards *g, const char *reference)
 	const struct namesake *found;
 	const struct cache_row *row;
 
-	if (!guards_is_reference(reference)) {
-		guards_refuse(g, "\"%.320s\" must have the form NAMESPACE-NAME" PROVIDER,
-			      reference);
-		return;
-	}
-	if (g->r == NULL)
+	if (!check_reference(g, reference))
 		return;
 	if (g->r->middlewares.count == 0)
 		index_middlewares(g->r);

@@ -33,7 +33,7 @@
 
 /* The caller sets the first four members. */
 struct guards {
-	struct gateway_run *r; /* NULL in guards_judge_spec, which has no rows either. */
+	struct gateway_run *r; /* NULL in guards_judge_spec: no budget, events or rows. */
 	struct arena *a;
 	const struct cache_row *owner; /* The Ingress or route. */
 	enum controller_kind kind;
@@ -91,11 +91,12 @@ const char *guards_read_text(struct guards *g, const struct value *v);
 /* The items, separated by commas. */
 const char *guards_join(struct guards *g, const struct value *list);
 void guards_check_pattern(struct guards *g, struct bytes pattern);
-/* An expression for whole texts that contain a match of this one. */
-const char *guards_read_pattern(struct guards *g, const struct value *v);
+/* An expression for whole texts that contain a match of this one, which has been checked. */
+const char *guards_widen_pattern(struct guards *g, const struct value *v);
 
-/* ---- guards_auth.c, guards_clients.c, guards_headers.c: each reads a member of a Middleware's spec ---- */
+/* ---- guards_auth.c, guards_clients.c, guards_headers.c: a member of a Middleware's spec ---- */
 
+/* These need only the spec, and must use neither `r` nor a row. */
 void guards_read_basic_auth(struct guards *g, const struct value *v);
 void guards_read_forward_auth(struct guards *g, const struct value *v);
 void guards_read_allow_list(struct guards *g, const struct value *v);
@@ -104,6 +105,10 @@ void guards_read_headers(struct guards *g, const struct value *v);
 void guards_read_redirect_regex(struct guards *g, const struct value *v);
 void guards_read_redirect_scheme(struct guards *g, const struct value *v);
 void guards_read_strip_prefix(struct guards *g, const struct value *v);
+/* After a read without a fault, these add the steps that depend on objects of the cluster. */
+void guards_resolve_basic_auth(struct guards *g, const struct value *v);
+void guards_resolve_forward_auth(struct guards *g, const struct value *v);
+void guards_resolve_rate_limit(struct guards *g, const struct value *v);
 /* The member "externalAuth" of a filter. backend: its Service, as in the table. */
 void guards_read_external_auth(struct guards *g, const struct value *v,
 			       const struct value *backend);

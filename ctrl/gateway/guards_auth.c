@@ -97,13 +97,16 @@ void guards_read_basic_auth(struct guards *g, const struct value *v)
 						     { "removeHeader", GUARD_FLAG },
 						     { "headerField", GUARD_HEADER },
 						     { 0 } };
+
+	guards_check_fields(g, v, fields);
+}
+
+void guards_resolve_basic_auth(struct guards *g, const struct value *v)
+{
 	const char *secret = guards_read_text(g, value_get(v, "secret")),
 		   *realm = guards_read_text(g, value_get(v, "realm"));
-	const struct users *users;
+	const struct users *users = find_users(g->r, g->middleware->ns, secret);
 
-	if (!guards_check_fields(g, v, fields) || g->r == NULL)
-		return;
-	users = find_users(g->r, g->middleware->ns, secret);
 	if (users->copy == NULL) {
 		guards_refuse(g, "the Secret \"%.253s\": %s", secret, users->problem);
 		return;
@@ -138,7 +141,7 @@ static const char *resolve_short_name(struct guards *g, struct bytes host)
 	const char *name = strsep(&rest, "."), *ns = strsep(&rest, "."), *address;
 	struct ip ip;
 
-	if (g->r == NULL || ip_parse(host, &ip) || (rest != NULL && strcmp(rest, "svc") != 0))
+	if (ip_parse(host, &ip) || (rest != NULL && strcmp(rest, "svc") != 0))
 		return arena_text(g->a, host);
 	address = find_cluster_ip(g, ns ?: g->middleware->ns, name);
 	if (address == NULL && (ns == NULL || rest != NULL))
@@ -183,13 +186,22 @@ void guards_read_forward_auth(struct guards *g, const struct value *v)
 		guards_refuse(g, "address must not be that of the node itself");
 	else if (https && value_true(value_get(v, "preserveRequestMethod")))
 		guards_refuse(g, "preserveRequestMethod is not supported with HTTPS");
-	if (!guards_check_fields(g, v, forward_fields))
-		return;
+	if (guards_check_fields(g, v, forward_fields) && !value_empty(pattern))
+		guards_check_pattern(g, value_bytes(pattern));
+}
+
+void guards_resolve_forward_auth(struct guards *g, const struct value *v)
+{
+	const char *address = guards_read_text(g, value_get(v, "address"));
+	const struct value *pattern = value_get(v, "authResponseHeadersRegex");
+	const struct url url = url_split(BYTES_STR(address));
+	const bool https = url_has_scheme(&url, "https");
+
 	add_server(g, resolve_short_name(g, url.host), url.port);
 	guards_add_parameter(g, "sent", guards_join(g, value_get(v, "authRequestHeaders")));
 	guards_add_parameter(g, "copied", guards_join(g, value_get(v, "authResponseHeaders")));
 	if (!value_empty(pattern))
-		guards_add_parameter(g, "copied_like", guards_read_pattern(g, pattern));
+		guards_add_parameter(g, "copied_like", guards_widen_pattern(g, pattern));
 	guards_add_parameter(g, "cookies",
 			     guards_join(g, value_get(v, "addAuthCookiesToResponse")));
 	guards_add_parameter(g, "sign_in", guards_read_text(g, value_get(v, "authSigninURL")));

@@ -146,7 +146,11 @@ void guards_read_rate_limit(struct guards *g, const struct value *v)
 	guards_add_number(g, "interval_us", max(period_ns / 1000 / average, INT64_C(1)));
 	guards_add_number(g, "burst", burst);
 	g->rate_count++;
-	if (g->r == NULL)
+}
+
+void guards_resolve_rate_limit(struct guards *g, const struct value *v)
+{
+	if (value_integer(value_get(v, "average")) == 0)
 		return;
 	guards_add_step(g, "rate", arena_printf(g->a, "%s/%s", g->owner->uid, g->middleware->uid),
 			"");

@@ -36,9 +36,8 @@ void guards_check_pattern(struct guards *g, struct bytes pattern)
 		guards_refuse(g, "invalid regular expression: %s", why);
 }
 
-const char *guards_read_pattern(struct guards *g, const struct value *v)
+const char *guards_widen_pattern(struct guards *g, const struct value *v)
 {
-	guards_check_pattern(g, value_bytes(v));
 	return arena_printf(g->a, ".*?(?:%s).*", value_cstr(g->a, v));
 }
 

@@ -58,10 +58,13 @@ static void read_cors(struct guards *g, const struct value *v)
 	const size_t before = g->steps.len;
 	scoped_buf patterns = { 0 };
 
-	VALUE_FOR(item, value_get(v, "accessControlAllowOriginListRegex"))
-		if (patterns.len <= GATEWAY_GUARD_BYTES_MAX) /* The step is refused beyond that. */
-			buf_printf(&patterns, "%s%s", patterns.len > 0 ? "|" : "",
-				   guards_read_pattern(g, item));
+	VALUE_FOR(item, value_get(v, "accessControlAllowOriginListRegex")) {
+		if (patterns.len > GATEWAY_GUARD_BYTES_MAX) /* The step is refused beyond that. */
+			break;
+		guards_check_pattern(g, value_bytes(item));
+		buf_printf(&patterns, "%s%s", patterns.len > 0 ? "|" : "",
+			   guards_widen_pattern(g, item));
+	}
 	guards_add_parameter(g, "origins_like", arena_text(g->a, buf_bytes(&patterns)));
 	guards_add_parameter(g, "origins",
 			     guards_join(g, value_get(v, "accessControlAllowOriginList")));

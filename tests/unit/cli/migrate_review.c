@@ -146,6 +146,7 @@ TEST(migrate_review, middlewares_are_judged_without_other_objects)
 		{ "'chain':{'middlewares':[{'name':'a'},{'name':'n-b@kubernetescrd'}]}", 0, 0 },
 		{ "'chain':{'middlewares':[{'name':'a'},{'name':'b@file'}]}", 1, 0 },
 		{ "'forwardAuth':{'address':'https://login','tls':{'caSecret':'a'}}", 1, 0 },
+		{ "'forwardAuth':{'address':'http://a','authResponseHeadersRegex':'('}", 1, 0 },
 		{ "'plugin':{'a':{}}", 1, 0 },
 		{ "", 1, 0 },
 		{ "'compress':{}", 0, 1 },
