@@ -86,10 +86,14 @@ $(tests_e2e_podcheck_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 check_PROGRAMS += tests/unit/agent/check-pod
 tests_unit_agent_check_pod_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_unit_agent_check_pod_SOURCES = \
+	tests/lib/fake_client.c \
+	tests/lib/fake_clock.c \
 	tests/unit/agent/pod_allocation.c \
 	tests/unit/agent/pod_confine.c \
 	tests/unit/agent/pod_preempt.c \
 	tests/unit/agent/pod_pure.c \
+	tests/unit/agent/pod_resize.c \
+	tests/unit/agent/pod_services.c \
 	tests/unit/agent/pod_size.c \
 	tests/unit/agent/pod_status.c \
 	tests/unit/agent/pod_step.c \
@@ -97,6 +101,6 @@ tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/shutdown_step.c \
 	tests/unit/agent/static_pod_read.c \
 	tests/unit/agent/test_pod/step.c
-tests_unit_agent_check_pod_LDADD = tests/lib/libtest.a agent/node/shutdown/libshutdown.a agent/pod/static/libstatic.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
-	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
+tests_unit_agent_check_pod_LDADD = tests/lib/libtest.a agent/node/shutdown/libshutdown.a agent/pod/static/libstatic.a agent/runtime/cri/libcri.a agent/storage/csi/libcsi.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
+	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)
 $(tests_unit_agent_check_pod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -90,12 +90,14 @@ static void later(void (*fn)(struct late *late), void *request, struct err *e)
 
 /* ---- Images ---- */
 
+#define STRANGER_ID "sha256:4567" /* Of the image "stranger", whose user does not exist. */
+
 static void ensured(struct late *l)
 {
 	struct pod_image_request *r = l->request;
 
 	r->image_ref = r->image;
-	r->image_id = "sha256:0123";
+	r->image_id = strcmp(r->image, "stranger") == 0 ? STRANGER_ID : "sha256:0123";
 	r->runtime_id = "docker.io/library/busybox:latest";
 	r->reason = "ErrImagePull";
 	r->done(r, l->err);
@@ -131,6 +133,8 @@ static void mounted(struct late *l)
 	r->config = (struct pod_image_config){
 		.env = env, .user = "", .working_dir = "", .stop_signal = ""
 	};
+	if (strcmp(r->image_id, STRANGER_ID) == 0)
+		r->config.user = "stranger";
 	r->done(r, l->err);
 }
 
