@@ -19,6 +19,7 @@
 #include "base/sm.h"
 #include "proto/kubernetes_version.h"
 
+#define HOOK_MIN_MS     1000
 #define GRACE_MIN_MS    2000
 #define GRACE_DEFAULT_S 30
 #define EXIT_EVENT_MS   10000
@@ -169,6 +170,9 @@ static void begin_stop(struct container_stop *s)
 	int64_t left = s->by_ms - pod_worker_clock(w);
 
 	sm_init(&s->sm, &stop_conf, STOP_HOOK);
+	/* kubelet ends a pod with a grace period of at least a second, also after a forced deletion. */
+	if (pod_is_deleted(&w->record))
+		left = max(left, HOOK_MIN_MS);
 	if (hook == NULL || left <= 0) {
 		after_hook(s);
 		return;
