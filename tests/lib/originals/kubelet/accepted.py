@@ -25,7 +25,7 @@ def explain(difference):
 
 def container_of(d):
     """The spec of the container that a fact is about."""
-    name = re.search(r"^(\w+):|\[(\w+)\]", d.fact)
+    name = re.search(r"^(\w+):|[\[{](\w+)[\]}]", d.fact)
     spec = d.pair.agent.pod["spec"]
     containers = {c["name"]: c for key in ("containers", "initContainers", "ephemeralContainers") for c in spec.get(key, [])}
     return containers.get(name[1] or name[2], containers["main"])
