@@ -13,6 +13,7 @@ cli_libcli_a_SOURCES += \
 	workers/diagnosis/allowed_log.c \
 	workers/diagnosis/examine.c \
 	workers/diagnosis/examine.h \
+	workers/diagnosis/holders.c \
 	workers/diagnosis/kernel.c \
 	workers/diagnosis/link.c \
 	workers/diagnosis/machine/check_certificates.c \

@@ -13,16 +13,24 @@ static enum finding_level rate_amounts(enum space_unit unit, int64_t capacity, i
 							  (uint64_t)max(threshold, 0) });
 }
 
+static enum finding_level rate_bytes(const struct value *disk)
+{
+	return rate_amounts(SPACE_BYTES, judge_number(disk, "bytes"),
+			    judge_number(disk, "freeBytes"), judge_number(disk, "evictionBytes"));
+}
+
+static enum finding_level rate_inodes(const struct value *disk)
+{
+	return rate_amounts(SPACE_INODES, judge_number(disk, "inodes"),
+			    judge_number(disk, "freeInodes"), judge_number(disk, "evictionInodes"));
+}
+
 enum finding_level judge_rate_disk(const struct judge *j, const struct value *disk,
 				   const char **ret_text)
 {
 	const long long bytes = judge_number(disk, "bytes"), left = judge_number(disk, "freeBytes"),
 			inodes_left = judge_number(disk, "freeInodes");
-	const enum finding_level space =
-		rate_amounts(SPACE_BYTES, bytes, left, judge_number(disk, "evictionBytes"));
-	const enum finding_level inodes =
-		rate_amounts(SPACE_INODES, judge_number(disk, "inodes"), inodes_left,
-			     judge_number(disk, "evictionInodes"));
+	const enum finding_level space = rate_bytes(disk), inodes = rate_inodes(disk);
 	const char *path = judge_text(j, disk, "path");
 
 	if (inodes > space)
@@ -41,7 +49,14 @@ static bool has_kept_volumes(const struct value *disk)
 	       !space_is_negligible(SPACE_INODES, (uint64_t)judge_number(disk, "keptInodes"));
 }
 
-/* Of equally full disks, one with kept volumes has the better advice. NULL: all are well. */
+/* Decides between equally full disks, which are mostly one disk under several paths. */
+static bool has_better_advice(const struct value *disk, const struct value *other)
+{
+	return has_kept_volumes(disk) ||
+	       (value_get(disk, "holders") != NULL && !has_kept_volumes(other));
+}
+
+/* NULL: all are well. */
 static const struct value *find_worst_disk(const struct judge *j, const struct value *m)
 {
 	enum finding_level worst_level = FINDING_OK;
@@ -54,12 +69,43 @@ static const struct value *find_worst_disk(const struct judge *j, const struct v
 		if (value_true(value_get(disk, "readOnly")))
 			return disk;
 		if (level > worst_level ||
-		    (worst != NULL && level == worst_level && has_kept_volumes(disk))) {
+		    (worst != NULL && level == worst_level && has_better_advice(disk, worst))) {
 			worst = disk;
 			worst_level = level;
 		}
 	}
 	return worst;
+}
+
+/* Names the directories that have over 1 % of what is used. NULL: they were not measured. */
+static const char *describe_holders(const struct judge *j, const struct value *disk)
+{
+	const bool lacks_inodes = rate_inodes(disk) > rate_bytes(disk);
+	const char *key = lacks_inodes ? "usedInodes" : "usedBytes";
+	const char *unit = lacks_inodes ? "inodes" : "MiB";
+	const long long scale = lacks_inodes ? 1 : 1 << 20, used = judge_number(disk, key);
+	const char *place_of_rest = "elsewhere";
+	scoped_buf text = { 0 };
+	long long rest = used;
+
+	if (value_get(disk, "holders") == NULL)
+		return NULL;
+	VALUE_FOR(holder, value_get(disk, "holders")) {
+		const long long amount = max(judge_number(holder, key), 0LL);
+		const bool is_partial = value_true(value_get(holder, "partial"));
+
+		if (is_partial)
+			place_of_rest = "not measured";
+		else if (amount <= used / 100)
+			continue;
+		buf_printf(&text, "%s%lld %s in %s, ", is_partial ? "at least " : "",
+			   amount / scale, unit, judge_text(j, holder, "path"));
+		rest = max(rest - amount, 0LL);
+	}
+	if (text.len == 0)
+		return "nearly all of it is outside Tripod's pods, images, logs and volumes";
+	buf_printf(&text, "%lld %s %s", rest / scale, unit, place_of_rest);
+	return arena_text(j->a, buf_bytes(&text));
 }
 
 static void judge_disk(struct judge *j, const char *name, const struct value *disk)
@@ -77,9 +123,9 @@ static void judge_disk(struct judge *j, const char *name, const struct value *di
 				   judge_text(j, disk, "path")),
 		      "look for disk errors in dmesg, then repair and mount it again");
 	} else if (level == FINDING_ERROR || condition_is(status, "DiskPressure", "True")) {
-		JUDGE(j, NodeDiskPressure, ERROR, name, text, advice);
+		JUDGE(j, NodeDiskPressure, ERROR, name, text, advice, describe_holders(j, disk));
 	} else {
-		JUDGE(j, NodeDiskFilling, WARNING, name, text, advice,
+		JUDGE(j, NodeDiskFilling, WARNING, name, text, advice, describe_holders(j, disk),
 		      .is_effect = judge_is_blamed(j, "disk", name));
 		return;
 	}

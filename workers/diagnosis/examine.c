@@ -67,7 +67,8 @@ static void add_disk(struct arena *a, const char *dir, const char *file, struct 
 }
 
 /* The agent knows the uses and levels of its file systems, but may not have measured them lately. */
-static void add_accounts(struct arena *a, const struct value *accounts, struct value *facts)
+static void add_accounts(struct arena *a, const struct check *c, const struct value *accounts,
+			 bool is_brief, struct value *facts)
 {
 	VALUE_FOR(account, accounts) {
 		struct value v = value_copy_deep(a, account);
@@ -79,6 +80,10 @@ static void add_accounts(struct arena *a, const struct value *accounts, struct v
 		value_set(a, &v, "freeBytes", value_int((int64_t)disk.available));
 		value_set(a, &v, "inodes", value_int((int64_t)disk.inodes));
 		value_set(a, &v, "freeInodes", value_int((int64_t)disk.inodes_free));
+		value_set(a, &v, "usedBytes", value_int((int64_t)disk.used));
+		value_set(a, &v, "usedInodes", value_int((int64_t)disk.inodes_used));
+		if (!is_brief)
+			examine_holders(a, c->master != NULL ? c->master->dir : NULL, &v);
 		value_append(a, value_need_list(a, facts, "disks"), v);
 	}
 }
@@ -332,8 +337,8 @@ static struct value describe_machine(struct arena *a, const struct value *input)
 		value_set(a, &facts, "filters", list_filters(a));
 		examine_files(a, &c, value_true(value_path(input, "request.logs")), &facts);
 	}
+	add_accounts(a, &c, value_get(input, "space"), is_brief, &facts);
 	check_deinit(&c);
-	add_accounts(a, value_get(input, "space"), &facts);
 	value_take(a, &facts, input, "pod");
 	value_take(a, &facts, input, "testPod");
 	value_take(a, &facts, input, "ingressPort");

@@ -11,6 +11,9 @@ int examine_main(char **args);
 struct check;
 void examine_files(struct arena *a, struct check *c, bool with_logs, struct value *facts);
 
+/* holders.c: adds `holders` to a disk of the agent's accounts that is below its warning. master_dir NULL = none. */
+void examine_holders(struct arena *a, const char *master_dir, struct value *disk);
+
 /* kernel.c: a list of {name, limit, used}. A brief look does not search all processes. */
 struct value examine_kernel_tables(struct arena *a, bool is_brief);
 

@@ -61,6 +61,7 @@ void node_space_measure(struct node_space *n, const struct node_space_facts *fac
 	for (enum space_use use = 0; use < SPACE_USES; use++) {
 		struct space_disk *d = add_disk(&n->disks, use, facts->of[use]);
 
+		d->directories[use] = facts->of[use].path;
 		for (enum space_unit unit = 0; unit < SPACE_UNITS; unit++)
 			add_use(&d->accounts[unit], facts, use);
 	}

@@ -15,6 +15,7 @@
 #include "base/os/file.h"
 #include "base/map.h"
 #include "base/os/directory.h"
+#include "base/os/system_clock.h"
 
 #define DEPTH       128
 #define BLOCK_BYTES 512 /* Unit of st_blocks. */
@@ -24,6 +25,8 @@
 struct walk {
 	struct disk_usage *usage;
 	struct map linked; /* Inode numbers of counted files with several names. */
+	uint64_t end_ms;
+	bool is_late;
 };
 
 static void add_stat(const struct stat *st, struct walk *walk)
@@ -51,6 +54,9 @@ static void add_entries(int fd, int depth, struct walk *walk)
 	DIR_FOR(d, dir) {
 		int inner;
 
+		walk->is_late = system_monotonic_ms() >= walk->end_ms;
+		if (walk->is_late)
+			return;
 		if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0 ||
 		    fstatat(dirfd(dir), d->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0)
 			continue;
@@ -71,18 +77,24 @@ static void add_entries(int fd, int depth, struct walk *walk)
 	}
 }
 
-void disk_usage_add(const char *path, struct disk_usage *usage)
+bool disk_usage_add_until(const char *path, uint64_t end_ms, struct disk_usage *usage)
 {
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	struct walk walk = { .usage = usage };
+	struct walk walk = { .usage = usage, .end_ms = end_ms };
 	struct stat st;
 
 	if (fd < 0)
-		return;
+		return true;
 	if (fstat(fd, &st) == 0)
 		add_stat(&st, &walk);
 	add_entries(fd, 0, &walk);
 	map_deinit(&walk.linked);
+	return !walk.is_late;
+}
+
+void disk_usage_add(const char *path, struct disk_usage *usage)
+{
+	disk_usage_add_until(path, UINT64_MAX, usage);
 }
 
 struct err *disk_usage_mark(const char *path)

@@ -31,6 +31,20 @@ static void set_amount(struct arena *a, struct value *object, const char *key, u
 	value_set(a, object, key, value_int((int64_t)min(amount, (uint64_t)AMOUNT_MAX)));
 }
 
+/* The node's directory contains those of other uses, so only that of its pods is listed. */
+static struct value list_directories(struct arena *a, const struct space_disk *d)
+{
+	struct value list = value_list();
+
+	for (size_t use = 0; use < SPACE_USES; use++) {
+		const char *dir = d->directories[use], *part = use == SPACE_FOR_NODE ? "/pods" : "";
+
+		if (dir != NULL)
+			value_append(a, &list, value_str(arena_printf(a, "%s%s", dir, part)));
+	}
+	return list;
+}
+
 static struct value describe_disk(struct arena *a, const struct space_disk *d)
 {
 	static const char *const uses[SPACE_USES] = {
@@ -42,6 +56,7 @@ static struct value describe_disk(struct arena *a, const struct space_disk *d)
 	struct value v = value_object();
 
 	value_set_str(a, &v, "path", arena_strdup(a, d->path));
+	value_set(a, &v, "directories", list_directories(a, d));
 	for (size_t use = 0; use < SPACE_USES; use++)
 		if (d->accounts[SPACE_BYTES].uses[use])
 			value_append(a, value_need_list(a, &v, "uses"), value_str(uses[use]));

@@ -11,6 +11,7 @@ struct space_disk {
 	const char *path; /* The directory of its first use; NULL: a volume group, or unknown. */
 	uint64_t device;
 	struct space_account accounts[SPACE_UNITS];
+	const char *directories[SPACE_USES]; /* NULL: that use has no files here. */
 };
 /* Each file system has the index of its first use. The other items are zero. */
 struct space_disks {

@@ -441,6 +441,15 @@ TEST(disk_usage, counts_the_growth_of_marked_trees_and_a_linked_file_once)
 	CHECK_INT(usage.bytes, 0);
 }
 
+TEST(disk_usage, stops_at_its_deadline)
+{
+	struct disk_usage late = { 0 }, whole = { 0 };
+
+	CHECK(chdir(test_dir()) == 0 && mkdir("inner", 0755) == 0);
+	CHECK(!disk_usage_add_until(".", 0, &late) && late.inodes == 1);
+	CHECK(disk_usage_add_until(".", UINT64_MAX, &whole) && whole.inodes == 2);
+}
+
 TEST(disk_remove, does_not_cross_mounts)
 {
 	scoped_free char *top = path_in_test_dir("top");

@@ -296,6 +296,14 @@ static const struct health_case cases[] = {
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 50}, {bytes: 1000}]"), "error disk space a" },
 	{ MACHINE("disks: [{bytes: 1000}, {bytes: 1000, keptInodes: 500}]"), "error disk space a",
 	  "volumes kept" },
+	{ MACHINE("disks: [{bytes: 1000}, {bytes: 1000, holders: [{path: /a}]}]"),
+	  "error disk space a", "outside" },
+	{ MACHINE("disks: [{inodes: 1000, usedInodes: 1000, holders: [{path: /a, usedInodes: 700}, "
+		  "{path: /b, usedInodes: 9}]}]"),
+	  "error disk space a", "700 inodes in /a, 300 inodes elsewhere" },
+	{ MACHINE("disks: [{bytes: 3145728, usedBytes: 3145728, "
+		  "holders: [{path: /a, usedBytes: 1048576, partial: true}]}]"),
+	  "error disk space a", "at least 1 MiB in /a, 2 MiB not measured" },
 	{ MACHINE("disks: [{readOnly: true}]"), "error disk a" },
 	{ MEMBERS("{name: m, role: down, cause: ConnectionRefused}"), "error master m",
 	  "the machine is up" },
