@@ -88,12 +88,12 @@ tests_unit_agent_check_pod_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_unit_agent_check_pod_SOURCES = \
 	tests/lib/fake_client.c \
 	tests/lib/fake_clock.c \
+	tests/unit/agent/pod/resize.c \
+	tests/unit/agent/pod/services.c \
 	tests/unit/agent/pod_allocation.c \
 	tests/unit/agent/pod_confine.c \
 	tests/unit/agent/pod_preempt.c \
 	tests/unit/agent/pod_pure.c \
-	tests/unit/agent/pod_resize.c \
-	tests/unit/agent/pod_services.c \
 	tests/unit/agent/pod_size.c \
 	tests/unit/agent/pod_status.c \
 	tests/unit/agent/pod_step.c \
