@@ -136,6 +136,9 @@ void defaults_apply(const struct defaults *d, struct type t, struct value *v)
 		custom_default(d->arena, t.schema->custom, v);
 		return;
 	}
+	/* Kubernetes has no defaults for a RuntimeClass, so it does not round these resources. */
+	if (type_eq(t, type_builtin(K8S_NODE_V1_OVERHEAD)))
+		return;
 	run_hooks(d, t, v);
 	apply_field_defaults(d, t, v);
 	for (size_t i = 0, count = t.message->flat_count; i < count; i++) {

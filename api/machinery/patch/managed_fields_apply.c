@@ -17,6 +17,7 @@
 #include "api/machinery/convert.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/defaults.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_rules.h"
 #include "api/machinery/status.h"
@@ -169,19 +170,19 @@ static bool is_writer(const struct apply *p, const struct managed_entry *e)
 	       bytes_eq(e->subresource, p->writer.subresource);
 }
 
-/* Of removed fields, all but the containers that the applier has set to an empty value. Their
- * content was pruned, but their owners stay. */
+/* Of removed fields, all but the containers in `staying`. Their content was pruned, but their owners
+ * stay. */
 static const struct field_set *without_emptied(struct arena *a, const struct field_set *removed,
-					       const struct field_set *applied)
+					       const struct field_set *staying)
 {
 	struct field_set *out;
 
-	if (removed == NULL || applied == NULL)
+	if (removed == NULL || staying == NULL)
 		return removed;
 	out = ARENA_NEW(a, struct field_set);
 	for (uint32_t i = 0; i < removed->count; i++) {
 		struct field_set_item item = removed->items[i];
-		const struct field_set_item *set = field_set_find(applied, &item.element);
+		const struct field_set_item *set = field_set_find(staying, &item.element);
 
 		if (set != NULL && item.below != NULL) {
 			item.member = false;
@@ -190,6 +191,22 @@ static const struct field_set *without_emptied(struct arena *a, const struct fie
 		field_set_add(a, out, item);
 	}
 	return field_set_finish(a, out);
+}
+
+/* A container stays if the applier has set it to an empty value, or if defaults fill it again. */
+static const struct field_set *without_staying(const struct apply *p,
+					       const struct field_set *removed,
+					       const struct field_set *applied)
+{
+	scoped_arena a = { 0 };
+	struct value rest;
+
+	if (removed == NULL || p->live == NULL)
+		return removed;
+	rest = apply_remove(&a, p->type, p->live, removed, false);
+	defaults_apply(&(struct defaults){ .arena = &a }, p->type, &rest);
+	removed = without_emptied(p->arena, removed, apply_field_set(&a, p->type, &rest));
+	return without_emptied(p->arena, removed, applied);
 }
 
 /*
@@ -207,7 +224,7 @@ static struct err *take_over(struct apply *p, const struct value *merged,
 
 	managed_change_open(&change, a, p->type, p->update->subresource, p->live, merged);
 	change.versions = p->update->versions;
-	change.difference.removed = without_emptied(a, change.difference.removed, applied);
+	change.difference.removed = without_staying(p, change.difference.removed, applied);
 	for (size_t i = 0; i < p->entries.count && !force; i++) {
 		const struct managed_entry *e = &p->entries.items[i];
 		struct conflict found = { .entry = e };

@@ -3,8 +3,10 @@
  * step: RuntimeClass. Sets overhead, node selector and tolerations of a pod from its RuntimeClass
  * (KEP-585, KEP-688), and rejects a different overhead.
  */
+#include "api/machinery/defaults.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
+#include "api/server/strategy/semantic.h"
 #include "base/cause/cause.h"
 
 static bool is_pod_with_class(const struct admission *ad)
@@ -101,6 +103,25 @@ static void merge_tolerations(struct arena *a, struct value *spec, const struct 
 	*own = merged;
 }
 
+/* The overhead as a pod stores it, rounded to thousandths, in a message that can be compared. */
+static struct value as_limits(struct arena *a, const struct value *overhead)
+{
+	struct value resources = value_object();
+
+	value_set(a, &resources, "limits", value_copy(a, overhead));
+	defaults_apply(&(struct defaults){ .arena = a },
+		       type_builtin(K8S_CORE_V1_RESOURCE_REQUIREMENTS), &resources);
+	return resources;
+}
+
+static bool is_same_overhead(struct arena *a, const struct value *of_pod,
+			     const struct value *of_class)
+{
+	const struct value given = as_limits(a, of_pod), wanted = as_limits(a, of_class);
+
+	return semantic_equal(type_builtin(K8S_CORE_V1_RESOURCE_REQUIREMENTS), &given, &wanted);
+}
+
 struct err *runtime_class_mutate(struct admission *ad)
 {
 	struct api_request *r = ad->r;
@@ -112,8 +133,8 @@ struct err *runtime_class_mutate(struct admission *ad)
 	TRY(find_class(ad, &runtime_class));
 	overhead = value_path(&runtime_class, "overhead.podFixed");
 	if (overhead != NULL) {
-		if (value_get(spec, "overhead") != NULL &&
-		    !value_equal(r->a, value_get(spec, "overhead"), overhead))
+		if (!value_empty(value_get(spec, "overhead")) &&
+		    !is_same_overhead(r->a, value_get(spec, "overhead"), overhead))
 			return admission_forbid(ad, "pod rejected: Pod's Overhead doesn't match "
 						    "RuntimeClass's defined Overhead");
 		value_set(r->a, spec, "overhead", value_copy(r->a, overhead));
@@ -139,7 +160,7 @@ struct err *runtime_class_validate(struct admission *ad)
 	if (overhead == NULL && own != NULL)
 		return admission_forbid(ad, "pod rejected: Pod Overhead set without corresponding "
 					    "RuntimeClass defined Overhead");
-	if (overhead != NULL && (own == NULL || !value_equal(r->a, own, overhead)))
+	if (overhead != NULL && (own == NULL || !is_same_overhead(r->a, own, overhead)))
 		return admission_forbid(ad, "pod rejected: Pod's Overhead doesn't match "
 					    "RuntimeClass's defined Overhead");
 	return NULL;

@@ -153,6 +153,15 @@ static void add_mutations(struct compiler *c, const struct value *list)
 
 /* ---- variables ---- */
 
+/* Kubernetes also refuses reserved words such as "namespace", with which policies work here. */
+static bool is_variable_name(const char *name)
+{
+	static const char *const keywords[] = { "true", "false", "null", "in", NULL };
+
+	return format_ok(FORMAT_C_IDENTIFIER, BYTES_STR(name)) &&
+	       !text_in(BYTES_STR(name), keywords);
+}
+
 static void add_variable(struct compiler *c, const struct value *v, const char *path)
 {
 	struct policy *p = c->policy;
@@ -164,7 +173,7 @@ static void add_variable(struct compiler *c, const struct value *v, const char *
 	if (c->errors != NULL && name[0] == '\0')
 		field_required(c->errors, path_child(c->errors->arena, path, "name"),
 			       "name is not specified");
-	else if (c->errors != NULL && !format_ok(FORMAT_C_IDENTIFIER, BYTES_STR(name)))
+	else if (c->errors != NULL && !is_variable_name(name))
 		field_invalid(c->errors, path_child(c->errors->arena, path, "name"),
 			      value_get(v, "name"), "must be a valid CEL identifier");
 	if (text_is_blank(BYTES_STR(text))) {

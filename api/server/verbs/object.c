@@ -14,12 +14,12 @@
  * Differences between kinds are data in the schema (status kept or reset, generation) or a row in
  * strategy/.
  */
+#include <math.h>
 #include <stdio.h>
 
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/defaults.h"
 #include "api/machinery/gates.h"
-#include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/server/auth/rbac.h"
 #include "api/server/value_limit.h"
@@ -27,7 +27,6 @@
 #include "api/server/strategy/apiextensions/custom_resource.h"
 #include "api/server/strategy/object_meta.h"
 #include "api/server/options.h"
-#include "base/map.h"
 #include "base/rand.h"
 
 static const struct strategy no_strategy;
@@ -74,63 +73,23 @@ static struct err *refuse_if_invalid(struct api_request *r, const struct field_e
 	return errors->count == 0 ? NULL : status_invalid(group, kind, name, errors);
 }
 
-/*
- * Removes identical owner references (handlers/rest.go, dedupOwnerReferences). References that only
- * have the same uid are left to validation.
- */
-static void drop_repeated_owners(struct api_request *r)
-{
-	struct value *owners = value_path(&r->object, "metadata.ownerReferences");
-	struct value kept = value_list();
-	struct map seen = { 0 };
-	scoped_buf uids = { 0 };
-
-	for (size_t i = 0; i < value_count(owners); i++) {
-		struct value owner = value_copy(r->a, value_at(owners, i));
-		scoped_buf words = { 0 };
-		struct bytes key;
-
-		if (owner.type == VALUE_OBJECT)
-			value_sort(&owner);
-		json_write(&words, &owner);
-		key = BYTES(arena_dup(r->a, words.data, words.len), words.len);
-		if (map_set(&seen, key, owners) == NULL)
-			value_append(r->a, &kept, *value_at(owners, i));
-		else
-			buf_printf(&uids, "%s%s", uids.len == 0 ? "" : ", ",
-				   value_get_cstr(r->a, &owner, "uid"));
-	}
-	map_deinit(&seen);
-	if (kept.len == value_count(owners))
-		return;
-	*owners = kept;
-	request_warn(r,
-		     ".metadata.ownerReferences contains duplicate entries; API server dedups "
-		     "owner references in 1.20+, and may reject such requests as early as 1.24; "
-		     "please fix your requests; duplicate UID(s) observed: %.*s",
-		     BYTES_ARGS(uids));
-}
-
 /* Completes what the client wrote and updates managedFields, before others add fields. */
 static struct err *complete_written(struct api_request *r)
 {
 	const struct strategy *st = get_strategy(r);
+	const bool is_patch = strcmp(r->at.verb, "patch") == 0;
 
 	TRY(api_check_size(r, r->resource_type));
 	fill_defaults(r, r->resource_type);
-	drop_repeated_owners(r);
-	if (r->owned)
-		return NULL;
-	if (st->complete != NULL)
+	if (!is_patch)
+		ownership_drop_repeated_references(r, &r->object);
+	if (!r->owned && st->complete != NULL)
 		st->complete(r);
-	return ownership_update(r);
-}
-
-/* Encodes and decodes the object, so that it can be compared with the stored one. */
-static struct err *normalize_object(struct api_request *r, struct bytes *ret_stored)
-{
-	*ret_stored = encode_for_store(r, &r->object);
-	return decode_stored(r, *ret_stored, &r->object);
+	if (!r->owned)
+		TRY(ownership_update(r));
+	if (is_patch)
+		ownership_drop_repeated_references(r, &r->object);
+	return NULL;
 }
 
 struct err *object_create(struct api_request *r)
@@ -138,7 +97,6 @@ struct err *object_create(struct api_request *r)
 	const struct strategy *st = get_strategy(r);
 	struct field_errors errors = { .arena = r->a };
 	struct admission ad = { .r = r, .operation = OPERATION_CREATE };
-	struct bytes stored;
 	struct value *meta;
 
 	if (r->custom != NULL && r->custom->terminating)
@@ -169,8 +127,9 @@ struct err *object_create(struct api_request *r)
 		st->warn(r);
 	TRY(api_admit_validate(&ad));
 	/* The response shows the object as it will be read; the storage version may lack fields. */
-	return r->custom != NULL && r->custom->stored_count > 0 ? normalize_object(r, &stored)
-								: NULL;
+	if (r->custom != NULL && r->custom->stored_count > 0)
+		return decode_stored(r, encode_for_store(r, &r->object), &r->object);
+	return NULL;
 }
 
 /* Restores metadata that an update cannot change. */
@@ -281,12 +240,41 @@ static void restore_status(struct api_request *r)
 	value_take(r->a, &r->object, &r->old, "status");
 }
 
+static bool has_whole_double(const struct value *v)
+{
+	for (uint32_t i = 0; i < value_count(v); i++) {
+		if (has_whole_double(v->type == VALUE_OBJECT ? &value_member_at(v, i)->value
+							     : value_item(v, i)))
+			return true;
+	}
+	return v->type == VALUE_DOUBLE && v->number == trunc(v->number);
+}
+
+/*
+ * 1.0 is stored as 1, which a schema may judge otherwise: no integer passes `multipleOf: 0.5`.
+ * Kubernetes checks a custom object as it was sent, and earlier releases as it is stored, so either
+ * form may pass.
+ */
+static void validate_either_form(struct api_request *r, const struct strategy *st,
+				 const struct value *sent, struct field_errors *errors)
+{
+	const struct value stored = r->object;
+
+	api_validate_update(r, st, errors);
+	if (errors->count == 0 || r->custom == NULL || !has_whole_double(sent))
+		return;
+	*errors = (struct field_errors){ .arena = r->a };
+	r->object = *sent;
+	api_validate_update(r, st, errors);
+	r->object = stored;
+}
+
 struct err *object_update(struct api_request *r, bool *ret_unchanged, struct bytes *ret_stored)
 {
 	const struct strategy *st = get_strategy(r);
 	struct field_errors errors = { .arena = r->a };
 	struct admission ad = { .r = r, .operation = OPERATION_UPDATE };
-	struct value *meta;
+	struct value *meta, sent;
 	const struct value *generation;
 	bool status = strcmp(r->at.subresource, "status") == 0;
 
@@ -295,6 +283,7 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 	TRY(refuse_if_invalid(r, &errors));
 	TRY(complete_written(r));
 	TRY(api_admit_mutate(&ad));
+	*ret_stored = ownership_encode_alone(r);
 	meta = value_need_object(r->a, &r->object, "metadata");
 	restore_system_fields(r, meta, value_get(&r->old, "metadata"));
 	if (status) {
@@ -310,7 +299,11 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 	gates_drop(r->resource_type, &r->object, &r->old);
 	fill_defaults(r, r->resource_type);
 	TRY(value_limit_check_depth(&r->old, &r->object));
-	TRY(normalize_object(r, ret_stored));
+	sent = r->object;
+	if (ret_stored->len == 0)
+		*ret_stored = encode_for_store(r, &r->object);
+	/* Only in that form can it be compared with the old object. */
+	TRY(decode_stored(r, *ret_stored, &r->object));
 	if (!status && generation_changes(r)) {
 		generation = value_path(&r->old, "metadata.generation");
 		meta = value_need_object(r->a, &r->object, "metadata");
@@ -323,7 +316,7 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 		TRY(refuse_if_invalid(r, &errors));
 		*ret_stored = BYTES(NULL, 0);
 	}
-	api_validate_update(r, st, &errors);
+	validate_either_form(r, st, &sent, &errors);
 	TRY(refuse_if_invalid(r, &errors));
 	if (st->warn != NULL && !status)
 		st->warn(r);

@@ -7,10 +7,13 @@
  */
 #include "api/server/verbs/ownership.h"
 
+#include "api/machinery/codec/json.h"
 #include "api/machinery/convert.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/patch/managed_fields.h"
+#include "api/server/strategy/semantic.h"
 #include "api/server/webhook/conversion.h"
+#include "base/map.h"
 
 struct versions {
 	struct managed_versions of;
@@ -135,4 +138,74 @@ bool ownership_unchanged(struct api_request *r)
 	a = comparable_copy(r, &r->object);
 	b = comparable_copy(r, &r->old);
 	return value_equal(r->a, &a, &b);
+}
+
+static bool changes_only_managers(struct api_request *r)
+{
+	struct value a = comparable_copy(r, &r->object), b = comparable_copy(r, &r->old);
+
+	value_remove(value_get(&a, "metadata"), "managedFields");
+	value_remove(value_get(&b, "metadata"), "managedFields");
+	return semantic_equal(r->resource_type, &a, &b);
+}
+
+struct bytes ownership_encode_alone(struct api_request *r)
+{
+	char version[API_VERSION_MAX];
+	scoped_err struct err *e = NULL;
+	scoped_buf out = { 0 };
+	struct store_kv *kv;
+	struct value stored;
+	struct type t;
+
+	if (!r->owned ||
+	    !type_eq(r->resource_type,
+		     type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER)) ||
+	    !changes_only_managers(r))
+		return BYTES(NULL, 0);
+	/* If this is newer than r->old, the commit fails. */
+	kv = store_get_now(api_store(r->server), BYTES_STR(request_key(r, r->at.name)), NULL);
+	if (kv == NULL)
+		return BYTES(NULL, 0);
+	e = codec_storage_read(r->a, store_kv_value(kv), &t, &stored);
+	if (e == NULL) {
+		value_take(r->a, value_need_object(r->a, &stored, "metadata"),
+			   value_get(&r->object, "metadata"), "managedFields");
+		codec_storage_write(t, type_api_version(t, version), &stored, &out);
+	}
+	store_kv_unref(kv);
+	return e == NULL ? BYTES(arena_dup(r->a, out.data, out.len), out.len) : BYTES(NULL, 0);
+}
+
+void ownership_drop_repeated_references(struct api_request *r, struct value *object)
+{
+	struct value *owners = value_path(object, "metadata.ownerReferences");
+	struct value kept = value_list();
+	struct map seen = { 0 };
+	scoped_buf uids = { 0 };
+
+	for (size_t i = 0; i < value_count(owners); i++) {
+		struct value owner = value_copy(r->a, value_at(owners, i));
+		scoped_buf words = { 0 };
+		struct bytes key;
+
+		if (owner.type == VALUE_OBJECT)
+			value_sort(&owner);
+		json_write(&words, &owner);
+		key = BYTES(arena_dup(r->a, words.data, words.len), words.len);
+		if (map_set(&seen, key, owners) == NULL)
+			value_append(r->a, &kept, *value_at(owners, i));
+		else
+			buf_printf(&uids, "%s%s", uids.len == 0 ? "" : ", ",
+				   value_get_cstr(r->a, &owner, "uid"));
+	}
+	map_deinit(&seen);
+	if (kept.len == value_count(owners))
+		return;
+	*owners = kept;
+	request_warn(r,
+		     ".metadata.ownerReferences contains duplicate entries; API server dedups "
+		     "owner references in 1.20+, and may reject such requests as early as 1.24; "
+		     "please fix your requests; duplicate UID(s) observed: %.*s",
+		     BYTES_ARGS(uids));
 }

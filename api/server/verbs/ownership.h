@@ -19,5 +19,16 @@ struct err *ownership_apply(struct api_request *r, struct type t, const struct v
 			    const struct value *applied, struct value *ret) MUST_CHECK;
 /* Are both objects equal except for resourceVersion and the times in managedFields? */
 bool ownership_unchanged(struct api_request *r);
+/*
+ * A conversion loses details, such as the order of an autoscaler's metrics. So if an apply in such a
+ * version changes nothing but managedFields, this returns the stored object with those. Else empty.
+ */
+struct bytes ownership_encode_alone(struct api_request *r);
+
+/*
+ * Removes identical owner references (handlers/rest.go, dedupOwnerReferences). References that only
+ * have the same uid are left to validation.
+ */
+void ownership_drop_repeated_references(struct api_request *r, struct value *object);
 
 #endif

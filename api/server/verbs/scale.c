@@ -225,6 +225,7 @@ static struct err *prepare_scale(struct api_request *r, bool *ret_done)
 	TRY(check_replicas_path(replicas_path(r)));
 	paths = find_replicas_paths(r);
 	TRY(change_scale(r, &paths, &scale));
+	ownership_drop_repeated_references(r, &scale);
 	TRY(check_scale(r, &scale));
 	TRY(apply_scale(r, &paths, &scale));
 	TRY(api_check_revision(r, false));

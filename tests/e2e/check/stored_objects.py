@@ -25,9 +25,9 @@ class Object:
     def path(self):
         return f"/{'apis' if '/' in self.version else 'api'}/{self.version}/{self.collection}/{self.name}"
 
-    def apply(self, metadata=None, below="", force=True, **content):
+    def apply(self, metadata=None, below="", force=True, manager="user", **content):
         body = {"apiVersion": self.version, "kind": self.kind, "metadata": {"name": self.name, **(metadata or {})}, **content}
-        return api.request("PATCH", f"{self.path}{below}?fieldManager=user&force={force}", body, Content_Type="application/apply-patch+yaml")
+        return api.request("PATCH", f"{self.path}{below}?fieldManager={manager}&force={force}", body, Content_Type="application/apply-patch+yaml")
 
     def patch(self, below="", **content):
         return api.request("PATCH", self.path + below, content, Content_Type="application/merge-patch+json")
@@ -64,7 +64,7 @@ def owned(answer, manager="user"):
 
 def check_custom_objects():
     fields = {"map": {"type": "object", "additionalProperties": {"type": "string"}}, "free": FREE, "size": {"type": "integer"}, "port": {"x-kubernetes-int-or-string": True},
-              "inner": {**FREE, "x-kubernetes-embedded-resource": True}, "bare": {"type": "object"}}
+              "inner": {**FREE, "x-kubernetes-embedded-resource": True}, "bare": {"type": "object"}, "ratio": {"type": "number", "multipleOf": 0.5}}
     spec = {"type": "object", "properties": fields, "x-kubernetes-validations": [{"rule": "true"}]}
     version = {"served": True, "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec, "status": FREE}}},
                "subresources": {"status": {}, "scale": {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}}}
@@ -76,6 +76,8 @@ def check_custom_objects():
 
     thing = create("stored.test/v1", "Thing", spec={"map": {"a": "b"}})
     stores("apply_keeps_a_map_that_it_empties", thing.apply(spec={"map": {}}), "spec", {"map": {}})
+    stores("whole_number_is_a_multiple", thing.patch(spec={"ratio": 1.0}), "spec.ratio", 1)
+    refuses("whole_number_hides_no_error", thing.patch(spec={"ratio": 2.0, "size": "a"}), "spec.size")
     refuses("applied_list_for_a_port", thing.apply(spec={"port": [1]}), "spec.port")
     stores("status_keeps_all_metadata", thing.patch("/status", metadata={"generateName": "a"}), "metadata.generateName", None)
     refuses("applied_null_skips_rules", thing.apply(spec={"size": None}), "<nil>")
@@ -115,6 +117,12 @@ def check_owners():
     check("creator_owns_no_deletion", fields == [{"f:data": {".": {}, "f:a": {}}}], fields)
     must(config.apply(data={"a": "c"}))
     stores("emptied_map_is_no_conflict", config.apply(force=False, data={}), "data", None)
+
+    service = create("v1", "Service", spec={"ports": [{"port": 1}]})
+    must(service.patch("?fieldManager=patcher", spec={"sessionAffinity": "ClientIP"}))
+    must(service.apply(spec={"ports": [{"port": 1}], "sessionAffinityConfig": {"clientIP": {"timeoutSeconds": 1}}}))
+    fields = owned(service.apply(spec={"ports": [{"port": 1}]}), "patcher")[0]["f:spec"]
+    check("map_that_defaults_refill_keeps_its_owner", fields.get("f:sessionAffinityConfig") == {".": {}, "f:clientIP": {}}, fields)
 
     runtime = api.request("POST", "/apis/node.k8s.io/v1/runtimeclasses?fieldManager=user", {"metadata": {"name": "zero"}, "handler": "0"})
     check("text_0_is_owned", owned(runtime) == [{"f:handler": {}}], runtime.body)
@@ -169,6 +177,12 @@ def check_pods():
     pod = create("v1", "Pod", metadata={"finalizers": ["a.test/b"]}, spec={**POD, "resourceClaims": [{"name": "a", "resourceClaimName": "a"}]})
     container = must(pod.get())["spec"]["containers"][0]
     refuses("resize_adds_no_claim", pod.patch("/resize", spec={"containers": [{**container, "resources": {"claims": [{"name": "a"}]}}]}), "spec")
+    stores("status_has_a_stop_signal", pod.patch("/status", status={"containerStatuses": [{"name": "c", "stopSignal": "SIGINT"}]}),
+           "status.containerStatuses.0.stopSignal", "SIGINT")
+    ended = {"name": "e", "state": {"terminated": {"exitCode": 0}}}
+    must(pod.patch("/status", status={"ephemeralContainerStatuses": [ended]}))
+    refuses("second_status_revives_no_container", pod.patch("/status", status={"ephemeralContainerStatuses": [ended, {"name": "e"}]}),
+            "status.ephemeralContainerStatuses[0].state")
     extended = {"resourceClaimName": "a", "requestMappings": [{"containerName": "c", "resourceName": "a.test/b", "requestName": "a"}]}
     refuses("claim_for_an_unrequested_resource", pod.patch("/status", status={"extendedResourceClaimStatus": extended}),
             "status.extendedResourceClaimStatus.requestMappings[0].resourceName")
@@ -178,6 +192,15 @@ def check_pods():
             "propagationPolicy")
     must(api.request("POST", f"{pod.path}/eviction", eviction))
     stores("eviction_replaces_a_false_condition", pod.get(), "status.conditions.0.status", "True")
+
+
+def check_overhead():
+    runtime = create("node.k8s.io/v1", "RuntimeClass", False, handler="a", overhead={"podFixed": {"cpu": "100u", "memory": "1Ki"}})
+    stores("overhead_of_a_class_is_not_rounded", runtime.get(), "overhead.podFixed.cpu", "100u")
+    spec = {**POD, "runtimeClassName": runtime.name, "overhead": {"cpu": "100u", "memory": "1024"}}
+    stores("overhead_compares_by_amount", Object("v1", "Pod").apply(spec=spec), "spec.overhead", {"cpu": "1m", "memory": "1Ki"})
+    other = Object("v1", "Pod").apply(spec={**spec, "overhead": {"cpu": "2m", "memory": "1Ki"}})
+    check("other_overhead", other.status == 403, other.body)
 
 
 def check_bindings():
@@ -199,6 +222,8 @@ def check_workloads():
     stores("dropped_field_is_no_new_template", daemons.patch(spec=disabled), "metadata.annotations", {"deprecated.daemonset.template.generation": "1"})
     replicas = create("apps/v1", "ReplicaSet", spec={**WORKLOAD, "replicas": 0})
     refuses("metadata_of_a_scale", replicas.patch("/scale", metadata={"labels": {"-": "a"}}), "metadata.labels")
+    owner = {"apiVersion": "v1", "kind": "A", "name": "a", "uid": "a", "controller": True}
+    stores("repeated_owner_of_a_scale", replicas.patch("/scale", metadata={"ownerReferences": [owner, owner]}), "kind", "Scale")
 
     spec = {"managedBy": "a.test/b", "completionMode": "Indexed", "completions": 2, "parallelism": 2,
             "template": {"spec": {**POD, "restartPolicy": "Never"}}}
@@ -247,6 +272,9 @@ def check_autoscaler_versions():
     older = Object("autoscaling/v1", scaler.kind, name=scaler.name)
     must(older.patch("/status", status={"desiredReplicas": 2}))
     stores("status_in_v1_keeps_the_metrics", scaler.get(), "spec.metrics", metrics)
+    must(older.apply(manager="other", spec={"maxReplicas": 2}))
+    stores("idle_apply_in_v1_keeps_the_metrics", scaler.get(), "spec.metrics", metrics)
+    check("idle_apply_in_v1_shares_a_field", owned(scaler.get(), "other") == [{"f:spec": {"f:maxReplicas": {}}}], scaler.get().body)
     must(older.apply(spec=spec))
     stores("apply_in_v1_gives_up_fields_of_v2", scaler.get(), "spec.behavior", None)
     annotations = {"autoscaling.alpha.kubernetes.io/conditions": "[]"}
@@ -265,6 +293,15 @@ def check_services():
     stores("new_type_with_fewer_ports", service.patch(spec={"type": "ClusterIP", "ports": allocated[:1]}), "spec.ports.0.nodePort", None)
     external = {"type": "ExternalName", "externalName": "a.test", "internalTrafficPolicy": "Local"}
     stores("external_name_has_no_policy", service.patch(spec=external), "spec.internalTrafficPolicy", None)
+
+
+def check_policies():
+    binding = Object("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicyBinding", False)
+    parameters = {"parameterNotFoundAction": "Deny", "selector": {"matchLabels": {"a": "="}}}
+    refuses("selector_of_parameters", binding.apply(spec={"policyName": "absent", "validationActions": ["Deny"], "paramRef": parameters}),
+            "spec.paramRef.selector.matchLabels")
+    policy = {"metadata": {"name": "stored"}, "spec": {"variables": [{"name": "true", "expression": "1"}]}}
+    refuses("keyword_as_a_variable", api.request("POST", f"/apis/{binding.version}/validatingadmissionpolicies", policy), "spec.variables[0].name")
 
 
 def check_storage():
@@ -291,7 +328,7 @@ def check_storage():
     check("phase_keeps_its_time", "lastPhaseTransitionTime" in status, status)
 
 
-for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_bindings, check_workloads, check_autoscalers,
-             check_autoscaler_versions, check_services, check_storage):
+for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_overhead, check_bindings, check_workloads, check_autoscalers,
+             check_autoscaler_versions, check_services, check_policies, check_storage):
     part()
 sys.exit(exit_status())

@@ -247,5 +247,6 @@ void check_param_ref(struct field_errors *e, const struct field_path *p, const s
 		bad_forbidden(e, IN(p, "name"), "%s", both);
 		bad_forbidden(e, IN(p, "selector"), "%s", both);
 	}
+	check_label_selector(e, IN(p, "selector"), selector, false);
 	check_required_enum(e, p, ref, "parameterNotFoundAction", actions);
 }

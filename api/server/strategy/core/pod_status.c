@@ -85,18 +85,21 @@ static void check_transitions(struct field_errors *e, const struct value *pod,
 	const struct value *before = value_get(value_get(old, "status"), statuses),
 			   *after = value_get(value_get(pod, "status"), statuses);
 	const struct value *spec = value_get(old, "spec");
+	struct value unfinished = value_object(); /* By name, which may repeat. */
 
 	if (containers != NULL && can_restart_all(spec))
 		return;
+	VALUE_FOR(status, after) {
+		if (value_path(status, "state.terminated") == NULL)
+			text_once(e->arena, &unfinished, value_get_bytes(status, "name"));
+	}
 	for (EACH(i, before)) {
 		const struct value *name = value_get(value_at(before, i), "name");
 		const struct value *terminated =
 			value_path(value_at(before, i), "state.terminated");
-		const struct value *mine = list_seek(e, after, "name", value_bytes(name));
 		int64_t code = value_integer(value_get(terminated, "exitCode"));
 
-		if (terminated == NULL || mine == NULL ||
-		    value_path(mine, "state.terminated") != NULL)
+		if (terminated == NULL || value_get_key(&unfinished, value_bytes(name)) == NULL)
 			continue;
 		if (containers != NULL && can_restart(spec,
 						      list_seek(e, value_get(spec, containers),
