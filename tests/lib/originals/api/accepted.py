@@ -1,11 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The accepted differences from kube-apiserver 1.34. Each function matches one, and its text is the reason."""
-import re
-
-import owners
-import trees
-from edits import LIST_KEYS
-from trees import ABSENT
+"""The accepted differences from kube-apiserver 1.34: each cause, with the ways in which it shows. symptoms.py has the details."""
+import symptoms
 
 UNCOMPARED_FIELDS = {
     # Newer than Kubernetes 1.34.
@@ -19,497 +14,60 @@ UNCOMPARED_FIELDS = {
     "ServiceCIDR": [("status", "conditions")],
     "ValidatingAdmissionPolicy": [("status", "typeChecking"), ("status", "observedGeneration")],
 }
-OPTIONAL_KEYS = {"secrets": "name", "conditions": "type"}
-TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "integer": (int, float), "number": (int, float)}
-DELIBERATE, BUG, NEWER = "deliberate", "bug of Kubernetes", "changed since 1.34"
-ACCEPTED = []
 
+DELIBERATE = {
+    "A write is judged by what it stores, not by its spelling or its ignored parts": [
+        symptoms.unchanged_field_has_no_conflict, symptoms.unchanged_field_keeps_its_owners, symptoms.generation_needs_a_change,
+        symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key],
+    "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_status_refuses_no_update],
+    "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
+    "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
+    "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
+    "The right to finalize a namespace is none to change its metadata": [symptoms.finalize_keeps_metadata],
+    "A device plugin cannot block the status of a pod": [symptoms.health_of_devices_is_not_checked],
+}
 
-def accept(group):
-    return lambda matches: ACCEPTED.append((group, matches))
+# To follow Kubernetes could fail a client of an earlier release.
+COMPATIBLE = {
+    "orphanDependents=false means Background": [symptoms.orphan_dependents_false_is_background],
+    "generateName beside a name is checked less": [symptoms.unused_generate_name],
+    "Templates of claims lose a source in another namespace": [symptoms.template_has_no_foreign_source],
+}
+
+FAULTS_OF_KUBERNETES = {
+    "It fails to merge some strategic patches": [symptoms.strategic_patch_without_internal_error],
+    "It stores some nulls of a strategic patch as values": [symptoms.strategic_null_always_removes],
+    "It cuts numbers in patches to 32 bits": [symptoms.patch_does_not_cut_numbers],
+    "It cannot apply the scale of a custom kind": [symptoms.apply_to_the_scale_of_a_custom_kind],
+    "It keeps a grace period on an object that an apply creates": [symptoms.new_object_has_no_grace_period],
+    "It prunes an applied object that has only empty lists": [symptoms.applied_empty_list_keeps_its_parent],
+    "Its field manager gives up if one value does not fit a schema": [
+        symptoms.owners_outlast_an_unfit_value, symptoms.field_of_one_version_can_be_applied],
+    "It overlooks claims in a resize": [symptoms.resize_keeps_claims],
+    "It converts between annotations and internal fields with losses": [
+        symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed],
+    "It goes on with an empty object if a delete drops the last finalizer": [
+        symptoms.dry_delete_answers_like_a_real_one, symptoms.delete_meets_its_precondition],
+    "It hides the traffic policy of an ExternalName only in some answers": [symptoms.external_name_has_no_traffic_policy],
+    "It misses the schema of some selectable fields": [symptoms.selectable_fields_find_their_schema],
+}
+
+# A judge of the version that Tripod serves would not need these.
+CHANGED_SINCE_THE_JUDGE = {
+    "An applied empty value stays": [symptoms.applied_empty_value_stays],
+    "Resources of a suspended Job can change": [symptoms.resources_of_a_suspended_job],
+    "Sidecars have restart rules": [symptoms.sidecar_has_restart_rules],
+    "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
+    "A ResourceSlice has either devices or counters": [symptoms.absent_devices_have_no_owner, symptoms.counters_have_slices_of_their_own],
+}
+
+GROUPS = {"deliberate": DELIBERATE, "as in earlier releases": COMPATIBLE, "fault of Kubernetes": FAULTS_OF_KUBERNETES,
+          "changed since 1.34": CHANGED_SINCE_THE_JUDGE}
 
 
 def reason_for(difference):
-    for group, matches in ACCEPTED:
-        if matches(difference):
-            return f"{group}: {matches.__name__.replace('_', ' ')}"
+    for group, causes in GROUPS.items():
+        for cause, ways in causes.items():
+            if any(shows(difference) for shows in ways):
+                return f"{group}: {cause}"
     return None
-
-
-def is_apply(d):
-    return "apply" in d.request.media
-
-
-def statuses(d):
-    return d.ours.status, d.theirs.status
-
-
-def only_at(d, pattern):
-    return d.level == "object" and all(re.search(pattern, path) for path, _, _ in d.places)
-
-
-def only_refused_for(answer, pattern):
-    return answer.status == 422 and answer.causes and all(re.search(pattern, field) for field, _ in answer.causes)
-
-
-def values_at(content, field):
-    """The values of a field as errors name it, in all items of the lists on its way."""
-    wanted = re.sub(r"\[.*?\]", "", field).lstrip(".")
-    return [value for path, value in trees.walk(content) if ".".join(step for step in path if isinstance(step, str)) == wanted]
-
-
-def is_applier(d, manager):
-    return is_apply(d) and (manager.name, manager.subresource) == (d.request.query["fieldManager"], subresource_of(d))
-
-
-def subresource_of(d):
-    return d.request.path.removeprefix(d.kind.collection + "/").partition("/")[2] if d.request.path != d.kind.collection else ""
-
-
-def is_ignored(d, field):
-    """Whether this write cannot change the field, although Kubernetes 1.34 changes its owners."""
-    if subresource_of(d) == "ephemeralcontainers":
-        return field[:2] != ("f:spec", "f:ephemeralContainers")
-    if subresource_of(d) == "status":
-        return field[0] != "f:status" and (d.kind.is_custom or d.kind.name == "ResourceClaim")
-    return field[0] == "f:status" and (d.kind.name == "ServiceCIDR" or subresource_of(d) == "resize")
-
-
-def is_unchanged(d, manager, field):
-    if manager.api_version != d.kind.api_version and not d.kind.is_custom:  # There, the field may have another name.
-        return all(values_at(d.before, part) == values_at(d.ours.content, part) for part in (field[0][2:], "metadata.annotations"))
-    return owners.values_of(d.before, field) == owners.values_of(d.ours.content, field)
-
-
-def differing_fields(d):
-    """Those with other owners, or with a conflict on one server."""
-    if d.level == "owners":
-        return {owners.spell(field) for _, field in owners.claims(d.ours.owners[0]) ^ owners.claims(d.theirs.owners[0])}
-    return {field for field, _ in d.ours.causes | d.theirs.causes} if 409 in statuses(d) else set()
-
-
-def is_empty_key(list_name, name, value):
-    if value == "":
-        return name in ("protocol", OPTIONAL_KEYS.get(list_name))
-    return value is None and name in (*LIST_KEYS, "protocol", "kind")
-
-
-def is_husk(value):
-    return value is None or (isinstance(value, dict) and value and not any(value.values()))
-
-
-def is_plain_name(value):
-    """Whether it is surely valid as the name of a node, or as labels."""
-    texts = [*value, *value.values()] if isinstance(value, dict) else [value]
-    return all(re.fullmatch(r"[a-z]{1,9}(\.test)?", text or "") for text in texts)
-
-
-def has_keyless_item(content):
-    """In the lists whose key has no default."""
-    for path, item in trees.walk(content):
-        if len(path) > 1 and path[-2] in OPTIONAL_KEYS and not trees.get(item, OPTIONAL_KEYS[path[-2]]):
-            return True
-    return False
-
-
-def has_wrong_type(schema, value):
-    if value is not None and not isinstance(value, TYPES.get(schema.get("type"), object)):
-        return True
-    members = schema.get("properties", {})
-    return any(has_wrong_type(members.get(step) or schema.get("items", {}), inner) for step, inner in trees.children(value))
-
-
-def has_lost_owners(d):
-    if d.theirs.owners != [{}]:
-        return False
-    if d.kind.is_custom and isinstance(d.request.body, dict) and has_wrong_type(d.kind.schema, d.request.body):
-        return True
-    return any(has_keyless_item(content) for content in (d.request.body, d.before, d.ours.content))
-
-
-# ---- Tripod is deliberately different ----
-
-@accept(DELIBERATE)
-def unchanged_field_has_no_conflict(d):
-    """Kubernetes compares spellings, such as "1000m" and "1", and some parts that the write then ignores."""
-    if not is_apply(d) or statuses(d) != (200, 409):
-        return False
-    conflicts = {field for field, _ in d.theirs.causes}
-    unchanged = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if is_unchanged(d, manager, field)}
-    return conflicts and conflicts <= unchanged
-
-
-@accept(DELIBERATE)
-def unchanged_field_keeps_its_owners(d):
-    """Kubernetes moves it to the writer in those cases too, and keeps owners of a map or list that an apply has emptied."""
-    if d.level != "owners" or d.request.method not in ("POST", "PUT", "PATCH"):
-        return False
-    if has_lost_owners(d):
-        return False
-    before, ours, theirs = (owners.claims(entries) for entries in (d.owners_before, d.ours.owners[0], d.theirs.owners[0]))
-
-    def is_explained(manager, field):
-        is_kept = ((manager, field) in ours) == ((manager, field) in before)
-        if is_ignored(d, field):
-            return is_kept and is_unchanged(d, manager, field)
-        if not d.before or is_applier(d, manager):  # An applier owns what it has sent, changed or not.
-            return False
-        if is_kept:
-            return is_unchanged(d, manager, field)
-        is_emptied = not any(owners.values_of(d.ours.content, field)) and not any(other[:len(field)] == field for _, other in ours)
-        had_content = any(other[:len(field)] == field != other for _, other in before)
-        return is_apply(d) and (manager, field) in theirs and had_content and is_emptied
-
-    return ours != theirs and all(is_explained(*claim) for claim in ours ^ theirs)
-
-
-@accept(DELIBERATE)
-def generation_needs_a_change(d):
-    """Kubernetes also counts changes that it then does not store, which makes controllers work for nothing."""
-    if not only_at(d, r"^\.metadata\.generation$") or not d.before:
-        return False
-    if d.request.method not in ("PUT", "PATCH") or {**d.ours.content, "metadata": None} != {**d.before, "metadata": None}:
-        return False
-    counted = {"Deployment": ["annotations"], "EndpointSlice": ["labels"]}.get(d.kind.name, [])
-    return all(d.ours.content["metadata"].get(name) == d.before["metadata"].get(name) for name in ("generation", *counted))
-
-
-@accept(DELIBERATE)
-def orphan_dependents_false_is_background(d):
-    """As in earlier releases. For this deprecated option, Kubernetes answers 202, and deletes a namespace in the foreground."""
-    if trees.get(d.request.body, "orphanDependents") is not False or statuses(d) != (200, 202):
-        return False
-    paths = [path for path, _, _ in trees.differences(d.ours.content, d.theirs.content)]
-    return not paths or (d.kind.name == "Namespace" and paths == [".metadata.finalizers"])
-
-
-@accept(DELIBERATE)
-def eviction_marks_only_pods_that_it_ends(d):
-    """Kubernetes also adds DisruptionTarget if it then refuses the options, or if the pod is terminating for another reason."""
-    return (d.request.path.endswith("/eviction") and only_at(d, r"^\.status\.(conditions|phase)") and d.ours.content["status"] == d.before["status"]
-            and ("deletionTimestamp" in d.before["metadata"] or "deletionTimestamp" not in d.theirs.content["metadata"]))
-
-
-@accept(DELIBERATE)
-def pod_ends_with_one_event(d):
-    """Kubernetes first writes the deletion time of a pod that it removes at once, and an eviction's condition before that."""
-    def outline(answer):
-        events = []
-        for kind, pod in zip(answer.content["types"], answer.content["objects"]):
-            is_ending = "deletionTimestamp" in pod["metadata"] or "DisruptionTarget" in str(pod["status"])
-            if kind != "MODIFIED" or not is_ending:
-                events.append((kind, pod["spec"] if kind == "DELETED" else pod))
-        return events
-
-    return d.kind.name == "Pod" and "watch" in d.request.query and outline(d.ours) == outline(d.theirs)
-
-
-@accept(DELIBERATE)
-def binding_makes_no_invalid_pod(d):
-    """Kubernetes does not check the node's name, labels and annotations, and then refuses every update of the pod."""
-    if not d.request.path.endswith("/binding") or not d.theirs.is_success:
-        return False
-    if not only_refused_for(d.ours, r"^(target\.name|metadata\.(labels|annotations))$"):
-        return False
-    return not any(is_plain_name(value) for field, _ in d.ours.causes for value in values_at(d.request.body, field))
-
-
-@accept(DELIBERATE)
-def health_of_devices_is_not_checked(d):
-    """A node passes on what device plugins say. A refusal would block the whole status of the pod."""
-    return d.ours.is_success and only_refused_for(d.theirs, r"\.allocatedResourcesStatus")
-
-
-@accept(DELIBERATE)
-def finalize_keeps_metadata(d):
-    """The right to finalize a namespace is none to change its labels, which PodSecurity obeys."""
-    kept = r"^\.?metadata\.(labels|annotations|finalizers|ownerReferences)"
-    return d.request.path.endswith("/finalize") and (only_at(d, kept) or only_refused_for(d.theirs, kept))
-
-
-@accept(DELIBERATE)
-def stored_error_refuses_no_update(d):
-    """Kubernetes refuses the unchanged spec of a pod that a Binding has annotated wrongly, or an unchanged one with free-form members."""
-    if not d.before or statuses(d) != (200, 422):
-        return False
-    old, new = d.before.get("spec"), d.ours.content.get("spec")
-    if d.kind.name == "Pod" and only_refused_for(d.theirs, r"^metadata\.annotations\[.*\]$"):
-        keys = [field.partition("[")[2][:-1] for field, _ in d.theirs.causes]
-        old_notes, new_notes = (pod["metadata"].get("annotations", {}) for pod in (d.before, d.ours.content))
-        return old == new and all(key in old_notes and old_notes[key] == new_notes.get(key) for key in keys)
-    if d.kind.name == "Pod":
-        return old == new and only_refused_for(d.theirs, r"^\[\]$") and "static pods do not support resource claims" in d.theirs.message
-    if d.kind.name != "Thing" or not (trees.get(old, "free") or trees.get(old, "inner")) or not only_refused_for(d.theirs, "^(spec|<nil>)"):
-        return False
-    return new.get("replicas", 0) == old.get("size") if subresource_of(d) == "scale" else old == new
-
-
-@accept(DELIBERATE)
-def stored_status_refuses_no_update(d):
-    """Kubernetes stores a swap capacity below 1, or two states of one container, and then refuses writes that leave them unchanged."""
-    if not d.before or statuses(d) != (200, 422):
-        return False
-    old, new = d.before.get("status"), d.ours.content.get("status")
-    if only_refused_for(d.theirs, r"^metadata\.nodeSwapStatus\.capacity$"):
-        return old == new
-    if not only_refused_for(d.theirs, r"^status\.\w+Statuses\[\d+\]\.state$"):
-        return False
-    lists = {re.search(r"\w+Statuses", field)[0] for field, _ in d.theirs.causes}
-    return all(old.get(name) == new.get(name) for name in lists)
-
-
-@accept(DELIBERATE)
-def unused_generate_name(d):
-    """Beside a name it has no effect. The servers differ in the kinds and writes for which they check it all the same."""
-    if not d.before and not trees.get(d.request.body, "metadata", "name"):
-        return False
-    return d.level == "acceptance" and any(only_refused_for(answer, r"^metadata\.generateName$") for answer in (d.ours, d.theirs))
-
-
-@accept(DELIBERATE)
-def empty_key_is_no_key(d):
-    """In a patch of a list, Kubernetes takes null or an empty protocol for a key of its own, although it stores the default."""
-    if not is_apply(d) and "strategic" not in d.request.media:
-        return False
-    members = [(path, value) for path, value in trees.walk(d.request.body) if len(path) > 2 and isinstance(path[-2], int)]
-    lists = [path[-3] for path, value in members if is_empty_key(path[-3], path[-1], value)]
-    if d.level == "object":
-        subjects = [path for path, _, _ in d.places if "generation" not in path]
-    else:
-        subjects = differing_fields(d) or [d.ours.message + d.theirs.message]
-    return subjects and all(any(name in subject for name in lists) for subject in subjects)
-
-
-@accept(DELIBERATE)
-def strategic_null_always_removes(d):
-    """In a new item of a list, and in the selector of a disruption budget, Kubernetes stores "" or "0" for a null in a map."""
-    if "strategic" not in d.request.media or d.level != "object":
-        return False
-    added = [(".".join((place, *map(str, path))), ours, value) for place, ours, theirs in d.places if "generation" not in place
-             for path, value in trees.walk(theirs) if not (value and isinstance(value, dict))]
-    return added and all(ours == ABSENT and value in ("", "0") and None in values_at(d.request.body, field) for field, ours, value in added)
-
-
-@accept(DELIBERATE)
-def apply_leaves_no_husk(d):
-    """An object whose last field an apply gives up is removed. Kubernetes may keep its zeros, or make it a null and refuse that."""
-    if not is_apply(d) or not d.before or not d.ours.is_success:
-        return False
-    if d.level == "object":
-        return all(ours == ABSENT and is_husk(theirs) and not values_at(d.request.body, path) for path, ours, theirs in d.places)
-    fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
-    return '"null"' in d.theirs.message and all(values_at(d.before, field) and not values_at(d.request.body, field) for field in fields)
-
-
-@accept(DELIBERATE)
-def overhead_is_rounded(d):
-    """Both servers round the overhead of a pod up to thousandths. It must equal that of its RuntimeClass."""
-    return d.kind.name == "RuntimeClass" and only_at(d, r"^\.overhead\.podFixed\.") and all(place[1:] == ("1m", "100u") for place in d.places)
-
-
-# ---- Kubernetes fails, or contradicts itself ----
-
-@accept(BUG)
-def strategic_patch_without_internal_error(d):
-    """Kubernetes fails to merge into a map of lists or objects, or into a list with an item that is null or has no key."""
-    return "strategic" in d.request.media and statuses(d) == (200, 500) and re.search(
-        "data type is not struct|types are not identical|does not contain declared merge key|unable to find api field", d.theirs.message)
-
-
-@accept(BUG)
-def apply_to_the_scale_of_a_custom_kind(d):
-    """It fails in Kubernetes with an internal error."""
-    return is_apply(d) and d.request.path.endswith("/scale") and statuses(d) == (200, 500) and "invalid group/version" in d.theirs.message
-
-
-@accept(BUG)
-def patch_does_not_cut_numbers(d):
-    """An apply or strategic patch in Kubernetes stores 2147483648 in 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
-    if not d.theirs.is_success or not any(value == 2**31 for _, value in trees.walk(d.request.body)):
-        return False
-    if "strategic" in d.request.media:
-        return only_refused_for(d.ours, "^patch$") and not any(value == 2**31 for _, value in trees.walk(d.theirs.content))
-    return is_apply(d) and d.ours.status == 500
-
-
-@accept(BUG)
-def new_object_has_no_grace_period(d):
-    """Kubernetes drops deletionGracePeriodSeconds from a new object too, unless an apply creates it."""
-    return is_apply(d) and not d.before and only_at(d, r"^\.metadata\.deletionGracePeriodSeconds$")
-
-
-@accept(BUG)
-def resize_keeps_claims(d):
-    """Kubernetes overlooks claims when it compares: it refuses every resize of a container that has some, and lets one add them."""
-    if not d.request.path.endswith("/resize") or d.level != "acceptance":
-        return False
-    pod = d.before if d.ours.is_success else d.theirs.content
-    has_claims = values_at(pod, "spec.containers.resources.claims") or values_at(pod, "spec.initContainers.resources.claims")
-    return has_claims and any(only_refused_for(answer, r"^spec(\.initContainers\[\d+\])?$") for answer in (d.ours, d.theirs))
-
-
-@accept(BUG)
-def immutable_field_compares_as_stored(d):
-    """For a few, Kubernetes sees a change in an empty map, in a fraction of a second, or in the order of keys in free-form JSON."""
-    fields = "parameters|data|binaryData"
-    if "'opaque'" in str(d.before):
-        fields += r"|spec|status\.allocation"
-    if d.kind.name == "Job" and ".5Z" in str(d.request.body) and re.search("immutable|cannot be removed", d.theirs.message):
-        fields += r"|status\.(start|completion)Time"
-    if not d.before or not d.ours.is_success or not only_refused_for(d.theirs, f"^({fields})$"):
-        return False
-    return all(values_at(d.before, field) == values_at(d.ours.content, field) for field, _ in d.theirs.causes)
-
-
-@accept(BUG)
-def custom_object_is_checked_as_stored(d):
-    """Kubernetes checks it before it drops an applied null or turns 0.0 into 0, and so stores an object that it would refuse."""
-    if not d.kind.is_custom or not d.theirs.is_success or d.ours.status != 422:
-        return False
-    if only_refused_for(d.ours, r"^spec\.ratio$"):
-        return d.theirs.content["spec"]["ratio"] == 0
-    causes = [(field, reason) for field, reason in d.ours.causes if field != "<nil>"]
-    return is_apply(d) and causes and all(reason == "FieldValueRequired" and None in values_at(d.request.body, field) for field, reason in causes)
-
-
-@accept(BUG)
-def applied_empty_list_keeps_its_parent(d):
-    """Kubernetes prunes an applied object that has only empty lists, so it misses required fields until the apply is repeated."""
-    if not is_apply(d) or not d.before or statuses(d) != (422, 200):
-        return False
-
-    def is_pruned(parent):
-        members = [member for value in values_at(d.request.body, parent) if isinstance(value, dict) for member in value.values()]
-        return members and all(member == [] for member in members) and not values_at(d.theirs.content, parent)
-
-    causes = [(field, reason) for field, reason in d.ours.causes if field != "<nil>"]
-    return causes and all(reason == "FieldValueRequired" and is_pruned(field.rpartition(".")[0]) for field, reason in causes)
-
-
-@accept(BUG)
-def disabled_field_is_dropped(d):
-    """Tripod drops the fields of a feature that is off everywhere. Kubernetes forgets the status of a pod and templates of claims."""
-    if only_at(d, r"\.volumeClaimTemplate(s\[\d+\])?\.spec\.dataSourceRef$"):
-        return all(ours == ABSENT and theirs.get("namespace") for _, ours, theirs in d.places)
-    return only_at(d, r"Statuses\[\d+\]\.stopSignal$")
-
-
-@accept(BUG)
-def partial_metadata_is_complete(d):
-    """There, Kubernetes omits the annotations that stand for internal fields."""
-    return "PartialObjectMetadata" in d.request.accept and d.level == "object" and all(
-        theirs == ABSENT and re.search(r"daemonset\.template\.generation|autoscaling\.alpha", f"{path}{ours}") for path, ours, theirs in d.places)
-
-
-@accept(BUG)
-def second_cpu_target_is_kept(d):
-    """In autoscaling/v1, Kubernetes loses all targets for the utilization of CPU but the first."""
-    second = '"resource":{"name":"cpu","targetAverageUtilization"'
-    return only_at(d, r"\.annotations") and all(second in str(ours) and second not in str(theirs) for _, ours, theirs in d.places)
-
-
-@accept(BUG)
-def dry_delete_answers_like_a_real_one(d):
-    """If it would drop the last finalizer, Kubernetes answers with an empty object."""
-    return (d.request.method == "DELETE" and trees.get(d.request.body, "dryRun") and d.level == "object"
-            and d.theirs.content["kind"] != "Status" and not trees.get(d.theirs.content, "metadata", "name"))
-
-
-@accept(BUG)
-def delete_meets_its_precondition(d):
-    """If it drops the last finalizer of a terminating object, Kubernetes checks the right resourceVersion again, as an empty one."""
-    return (d.request.method == "DELETE" and statuses(d) == (200, 409) and "ResourceVersion in precondition: ," in d.theirs.message
-            and trees.get(d.request.body, "preconditions", "resourceVersion") == d.before["metadata"]["resourceVersion"])
-
-
-@accept(BUG)
-def external_name_has_no_traffic_policy(d):
-    """Kubernetes stores one, and hides it in all answers but those of the status."""
-    if trees.get(d.before, "spec", "type") != "ExternalName":
-        return False
-    return only_at(d, r"^\.spec\.internalTrafficPolicy$") or differing_fields(d) == {".spec.internalTrafficPolicy"}
-
-
-@accept(BUG)
-def owners_outlast_an_unfit_value(d):
-    """Kubernetes drops all managedFields if an ignored part has a wrong type, or if an item lacks its key, which then fails every apply."""
-    if d.level == "owners":
-        return has_lost_owners(d)
-    return is_apply(d) and statuses(d) == (200, 500) and "omits" in d.theirs.message and has_keyless_item(d.before)
-
-
-@accept(BUG)
-def template_generation_is_not_parsed(d):
-    """The server sets this annotation of a DaemonSet. Kubernetes fails to convert the object if it is no number."""
-    return (d.kind.name == "DaemonSet" and d.ours.is_success and "strconv.ParseInt" in d.theirs.message
-            and "deprecated.daemonset.template.generation" in str(d.request.body))
-
-
-@accept(BUG)
-def selectable_fields_find_their_schema(d):
-    """Kubernetes misses the schema if all versions have the same schema or the same selectable fields, but not both."""
-    if not d.ours.is_success or not only_refused_for(d.theirs, r"\.selectableFields$"):
-        return False
-    versions = d.ours.content["spec"]["versions"]
-    same_schema, same_fields = (all(version.get(part) == versions[0].get(part) for version in versions) for part in ("schema", "selectableFields"))
-    return same_schema != same_fields
-
-
-# ---- Kubernetes has changed since 1.34 ----
-
-@accept(NEWER)
-def applied_empty_value_stays(d):
-    """If an apply empties a map or list, 1.34 turns it into null or removes it."""
-    empty = [path for path, value in trees.walk(d.request.body) if value in ({}, [])]
-    if not is_apply(d) or not d.before or not empty:
-        return False
-    names = "|".join(re.escape(str(step)) for path in empty for step in path)
-    if d.level == "object":
-        changed = [place for place in d.places if "generation" not in place[0]]
-        return all(re.search(rf"\.({names})$", path) and theirs in (ABSENT, None) for path, _, theirs in changed) and bool(changed)
-    if d.ours.is_success:
-        return only_refused_for(d.theirs, rf"({names}|<nil>)$")
-    dropped = [re.escape(str(path[-1])) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) != {}]
-    return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
-
-
-@accept(NEWER)
-def resources_of_a_suspended_job(d):
-    """They can be changed now."""
-    if d.kind.name != "Job" or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.template$") or not d.before["spec"]["suspend"]:
-        return False
-    changes = [path for path, _, _ in trees.differences(d.before["spec"], d.ours.content["spec"]) if "ontainers" in path]
-    return changes and all(".resources" in path for path in changes)
-
-
-@accept(NEWER)
-def absent_devices_have_no_owner(d):
-    """1.34 writes a null in their place."""
-    return d.kind.name == "ResourceSlice" and differing_fields(d) == {".spec.devices"} and d.ours.is_success and not d.ours.content["spec"]["devices"]
-
-
-@accept(NEWER)
-def sidecar_has_restart_rules(d):
-    """They came with RestartAllContainers."""
-    return (d.ours.is_success and only_refused_for(d.theirs, r"\.initContainers\[\d+\]\.restartPolicyRules$")
-            and all(reason == "FieldValueForbidden" for _, reason in d.theirs.causes))
-
-
-@accept(NEWER)
-def resize_adds_only_cpu_and_memory(d):
-    """1.34 overlooks other resources if the container had no limits or no requests."""
-    if subresource_of(d) != "resize" or not d.theirs.is_success or not only_refused_for(d.ours, r"^spec(\.initContainers\[\d+\])?$"):
-        return False
-    changes = trees.differences(d.before["spec"], d.theirs.content["spec"])
-    return any(path.endswith((".limits", ".requests")) and old == ABSENT and new.keys() - {"cpu", "memory"} for path, old, new in changes)
-
-
-@accept(NEWER)
-def counters_have_slices_of_their_own(d):
-    """A ResourceSlice now has either devices or shared counters, so devices name counters of other slices."""
-    if d.kind.name != "ResourceSlice" or d.level != "acceptance":
-        return False
-    if d.ours.is_success:
-        return only_refused_for(d.theirs, r"\.consumesCounters")
-    given = [name for name in ("devices", "sharedCounters") if d.theirs.content["spec"].get(name) or trees.get(d.request.body, "spec", name) == []]
-    return only_refused_for(d.ours, "^spec$") and len(given) == 2
