@@ -163,9 +163,11 @@ static int64_t move_deadline(const struct value *meta, int64_t now, int64_t *gra
 	return now;
 }
 
-/* These kinds only get a deletionTimestamp. */
+/* The first delete of these kinds only sets a deletionTimestamp. */
 static bool has_timestamp_only(const struct api_request *r)
 {
+	if (metadata_is_deleting(&r->old))
+		return is_emptying_namespace(r);
 	return strcmp(type_name(r->resource_type), "Namespace") == 0 ||
 	       strcmp(type_name(r->resource_type), "CustomResourceDefinition") == 0;
 }

@@ -164,6 +164,10 @@ def check_metadata():
     refuses("finalize_checks_names", api.request("PUT", f"{space.path}/finalize", {**body, "spec": {"finalizers": ["a"]}}), "spec.finalizers")
     must(space.delete())
     stores("second_delete_of_a_namespace", space.delete(propagationPolicy="Foreground"), "metadata.finalizers", None)
+    space = create("v1", "Namespace", False, metadata={"finalizers": ["a.test/b"]})
+    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name}}))
+    must(space.delete())
+    stores("second_delete_of_a_finalized_namespace", space.delete(), "metadata.deletionGracePeriodSeconds", 0)
 
 
 def check_pods():

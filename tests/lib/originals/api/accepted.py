@@ -18,7 +18,8 @@ UNCOMPARED_FIELDS = {
 DELIBERATE = {
     "A write is judged by what it stores, not by its spelling or its ignored parts": [
         symptoms.unchanged_field_has_no_conflict, symptoms.unchanged_field_keeps_its_owners, symptoms.generation_needs_a_change,
-        symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key],
+        symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
+        symptoms.empty_list_is_not_set],
     "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_status_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
     "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
@@ -30,19 +31,20 @@ DELIBERATE = {
 # To follow Kubernetes could fail a client of an earlier release.
 COMPATIBLE = {
     "orphanDependents=false means Background": [symptoms.orphan_dependents_false_is_background],
-    "generateName beside a name is checked less": [symptoms.unused_generate_name],
+    "Some invalid values that have no effect are accepted": [symptoms.unused_generate_name, symptoms.empty_policy_is_the_default],
     "Templates of claims lose a source in another namespace": [symptoms.template_has_no_foreign_source],
 }
 
 FAULTS_OF_KUBERNETES = {
     "It fails to merge some strategic patches": [symptoms.strategic_patch_without_internal_error],
     "It stores some nulls of a strategic patch as values": [symptoms.strategic_null_always_removes],
-    "It cuts numbers in patches to 32 bits": [symptoms.patch_does_not_cut_numbers],
+    "It cuts numbers to 32 bits": [symptoms.patch_does_not_cut_numbers, symptoms.scale_does_not_cut_numbers],
     "It cannot apply the scale of a custom kind": [symptoms.apply_to_the_scale_of_a_custom_kind],
     "It keeps a grace period on an object that an apply creates": [symptoms.new_object_has_no_grace_period],
     "It prunes an applied object that has only empty lists": [symptoms.applied_empty_list_keeps_its_parent],
     "Its field manager gives up if one value does not fit a schema": [
-        symptoms.owners_outlast_an_unfit_value, symptoms.field_of_one_version_can_be_applied],
+        symptoms.owners_outlast_an_unfit_value, symptoms.apply_outlasts_a_conversion],
+    "It leaves a namespace without finalizers terminating": [symptoms.finalized_namespace_goes_at_once],
     "It overlooks claims in a resize": [symptoms.resize_keeps_claims],
     "It converts between annotations and internal fields with losses": [
         symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed],
@@ -56,6 +58,8 @@ FAULTS_OF_KUBERNETES = {
 CHANGED_SINCE_THE_JUDGE = {
     "An applied empty value stays": [symptoms.applied_empty_value_stays],
     "Resources of a suspended Job can change": [symptoms.resources_of_a_suspended_job],
+    "Pod-level resources have other defaults, and can be resized": [
+        symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_can_be_resized],
     "Sidecars have restart rules": [symptoms.sidecar_has_restart_rules],
     "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
     "A ResourceSlice has either devices or counters": [symptoms.absent_devices_have_no_owner, symptoms.counters_have_slices_of_their_own],

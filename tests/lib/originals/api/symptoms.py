@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How the causes in accepted.py show. A symptom matches a Difference `d` as narrowly as it can."""
+import json
 import re
 
 import owners
@@ -94,10 +95,31 @@ def has_wrong_type(schema, value):
     return any(has_wrong_type(members.get(step) or schema.get("items", {}), inner) for step, inner in trees.children(value))
 
 
+def has_repeated_item(content):
+    """In a list that is a set, or has keys."""
+    for path, items in trees.walk(content):
+        if isinstance(items, list) and path and path[-1] in ("conditions", "finalizers", "ownerReferences"):
+            keys = [str(trees.get(item, "type") or trees.get(item, "uid") or item) for item in items]
+            if len(set(keys)) < len(keys):
+                return True
+    return False
+
+
+def has_manager_of_other_version(d):
+    return any(manager.api_version != d.kind.api_version for manager, _ in owners.claims(d.owners_before))
+
+
+def is_unfit_for_conversion(content):
+    conditions = trees.get(content, "metadata", "annotations", "autoscaling.alpha.kubernetes.io/conditions")
+    return has_repeated_item([content, {"conditions": json.loads(conditions or "[]")}])
+
+
 def has_lost_owners(d):
     if d.theirs.owners != [{}]:
         return False
     if d.kind.is_custom and isinstance(d.request.body, dict) and has_wrong_type(d.kind.schema, d.request.body):
+        return True
+    if has_manager_of_other_version(d) and any(is_unfit_for_conversion(content) for content in (d.before, d.ours.content)):
         return True
     return any(has_keyless_item(content) for content in (d.request.body, d.before, d.ours.content))
 
@@ -233,6 +255,19 @@ def unused_generate_name(d):
     return d.ours.is_success and only_refused_for(d.theirs, r"^metadata\.generateName$")
 
 
+def empty_policy_is_the_default(d):
+    """A refusal would leave stored workloads without pods."""
+    policies = r"\.(supplementalGroups|seLinuxChange|nodeAffinity|nodeTaints)Policy$"
+    return (d.ours.is_success and only_refused_for(d.theirs, policies)
+            and set(re.findall(r'Unsupported value: "(.*?)"', d.theirs.message)) == {""})
+
+
+def empty_list_is_not_set(d):
+    """Kubernetes refuses one in an ephemeral container, although it would not store it."""
+    return (d.ours.is_success and only_refused_for(d.theirs, r"^spec\.ephemeralContainers\[\d+\]\.(ports|resizePolicy|resources)$")
+            and not any(any(values_at(d.ours.content, field)) for field, _ in d.theirs.causes))
+
+
 def empty_key_is_no_key(d):
     """In a patch of a list, Kubernetes takes null or an empty protocol for a key of its own, although it stores the default."""
     if not is_apply(d) and "strategic" not in d.request.media:
@@ -283,6 +318,11 @@ def patch_does_not_cut_numbers(d):
     if "strategic" in d.request.media:
         return only_refused_for(d.ours, "^patch$") and not any(value == 2**31 for _, value in trees.walk(d.theirs.content))
     return is_apply(d) and d.ours.status == 500
+
+
+def scale_does_not_cut_numbers(d):
+    """Kubernetes also cuts the replicas of a custom object that a version without a scale has written."""
+    return subresource_of(d) == "scale" and only_at(d, r"\.replicas$") and all(place[1:] == (2**31, -2**31) for place in d.places)
 
 
 def new_object_has_no_grace_period(d):
@@ -370,17 +410,28 @@ def external_name_has_no_traffic_policy(d):
 
 
 def owners_outlast_an_unfit_value(d):
-    """Kubernetes drops all managedFields if an ignored part has a wrong type, or if an item lacks its key, which then fails every apply."""
+    """Kubernetes drops all managedFields if an ignored part has a wrong type, if an item lacks its key, or if one repeats in a conversion."""
     if d.level == "owners":
         return has_lost_owners(d)
     return is_apply(d) and statuses(d) == (200, 500) and "omits" in d.theirs.message and has_keyless_item(d.before)
 
 
-def field_of_one_version_can_be_applied(d):
-    """In Kubernetes that fails if a manager has used a version without the field."""
-    versions = {manager.api_version for manager, _ in owners.claims(d.owners_before)}
-    return (is_apply(d) and d.kind.is_custom and statuses(d) == (200, 500) and versions - {d.kind.api_version}
-            and re.search("failed to convert (new|merged) object.*field not declared in schema", d.theirs.message))
+def apply_outlasts_a_conversion(d):
+    """Kubernetes fails if a manager has used another version, and that lacks an applied field or a list repeats an item."""
+    return (is_apply(d) and statuses(d) == (200, 500) and has_manager_of_other_version(d)
+            and re.search("field not declared in schema|duplicate entries for key", d.theirs.message) and "typed patch" not in d.theirs.message)
+
+
+def finalized_namespace_goes_at_once(d):
+    """Kubernetes only marks it. Its controller skips such a namespace, which so stays until the next write."""
+    if d.kind.name != "Namespace" or d.level != "object":
+        return False
+    if "watch" in d.request.query:
+        ours, theirs = d.ours.content["objects"], d.theirs.content["objects"]
+        is_finalized = ours and not ours[-1]["spec"] and "deletionTimestamp" not in ours[-1]["metadata"]
+        return is_finalized and ours[:-1] == theirs[:-2] and d.ours.content["types"][-1] == "DELETED"
+    return (d.request.method == "DELETE" and not d.before["spec"] and "finalizers" not in d.theirs.content["metadata"]
+            and "deletionTimestamp" not in d.before["metadata"] and only_at(d, r"\.(deletionTimestamp|finalizers|phase)$"))
 
 
 def template_generation_is_not_parsed(d):
@@ -421,6 +472,23 @@ def resources_of_a_suspended_job(d):
         return False
     changes = [path for path, _, _ in trees.differences(d.before["spec"], d.ours.content["spec"]) if "ontainers" in path]
     return changes and all(".resources" in path for path in changes)
+
+
+def resources_of_a_pod_get_later_defaults(d):
+    """They now follow admission, so they have no owner. They also include limits, and requests without limits."""
+    if d.kind.name != "Pod" or d.before:
+        return False
+    if d.level == "owners":
+        fields = differing_fields(d)
+    else:
+        fields = d.level == "object" and all(theirs == ABSENT for _, _, theirs in d.places) and [path for path, _, _ in d.places]
+    return fields and all(field.startswith(".spec.resources.") and not any(values_at(d.request.body, field)) for field in fields)
+
+
+def resources_of_a_pod_can_be_resized(d):
+    """1.34 refuses every resize of a pod that has some."""
+    return (subresource_of(d) == "resize" and statuses(d) == (200, 422) and d.before["spec"].get("resources")
+            and "pod-level resources" in d.theirs.message and only_refused_for(d.theirs, r"^\[\]$"))
 
 
 def absent_devices_have_no_owner(d):
