@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # What writes accept and store, in cases where e2e/long/originals/api has kube-apiserver as the judge.
+import base64
 import itertools
 import json
+import subprocess
 import sys
 
 from script import Api, checker, exit_status, must, until_ok
@@ -308,6 +310,16 @@ def check_policies():
     refuses("keyword_as_a_variable", api.request("POST", f"/apis/{binding.version}/validatingadmissionpolicies", policy), "spec.variables[0].name")
 
 
+def check_approvals():
+    pem = subprocess.check_output("openssl req -new -newkey ed25519 -nodes -keyout /dev/null -subj /CN=a".split(), stderr=subprocess.DEVNULL)
+    spec = {"request": base64.b64encode(pem).decode(), "signerName": "a.test/b", "usages": ["any"]}
+    request = create("certificates.k8s.io/v1", "CertificateSigningRequest", False, spec=spec)
+    must(request.patch("/approval", status={"conditions": [{"type": "Other", "status": "True"}]}))
+    stores("approval_removes_the_last_condition", request.patch("/approval", status=None), "status.conditions", None)
+    must(request.patch("/approval", status={"conditions": [{"type": "Denied", "status": "True"}]}))
+    refuses("approval_removes_no_decision", request.patch("/approval", status=None), "status.conditions")
+
+
 def check_storage():
     beta = "volume.beta.kubernetes.io/storage-class"
     content = {"metadata": {"annotations": {beta: "a"}}, "spec": {**CLAIM, "dataSource": {"kind": "VolumeSnapshot", "name": "a"}}}
@@ -333,6 +345,6 @@ def check_storage():
 
 
 for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_overhead, check_bindings, check_workloads, check_autoscalers,
-             check_autoscaler_versions, check_services, check_policies, check_storage):
+             check_autoscaler_versions, check_services, check_policies, check_approvals, check_storage):
     part()
 sys.exit(exit_status())

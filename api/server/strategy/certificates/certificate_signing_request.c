@@ -64,7 +64,7 @@ static void fill_times(struct api_request *r)
 static void prepare_signing_request_update(struct api_request *r)
 {
 	const struct value *sent = value_path(&r->object, "status.conditions");
-	const struct value conditions = sent != NULL ? *sent : value_null();
+	const struct value conditions = sent != NULL ? *sent : value_list();
 
 	value_take(r->a, &r->object, &r->old, "spec");
 	if (strcmp(r->at.subresource, "approval") != 0)
@@ -73,9 +73,7 @@ static void prepare_signing_request_update(struct api_request *r)
 	if (value_get(&r->object, "status") != NULL)
 		value_set(r->a, &r->object, "status",
 			  value_copy(r->a, value_get(&r->object, "status")));
-	if (conditions.type != VALUE_NULL)
-		value_set(r->a, value_need_object(r->a, &r->object, "status"), "conditions",
-			  conditions);
+	value_set(r->a, value_need_object(r->a, &r->object, "status"), "conditions", conditions);
 	fill_times(r);
 }
 

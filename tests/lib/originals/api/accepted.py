@@ -51,6 +51,7 @@ FAULTS_OF_KUBERNETES = {
     "It goes on with an empty object if a delete drops the last finalizer": [
         symptoms.dry_delete_answers_like_a_real_one, symptoms.delete_meets_its_precondition],
     "It hides the traffic policy of an ExternalName only in some answers": [symptoms.external_name_has_no_traffic_policy],
+    "It takes the node ports of an ExternalName as allocated": [symptoms.node_port_of_an_external_name_is_allocated],
     "It misses the schema of some selectable fields": [symptoms.selectable_fields_find_their_schema],
 }
 
@@ -59,7 +60,8 @@ CHANGED_SINCE_THE_JUDGE = {
     "An applied empty value stays": [symptoms.applied_empty_value_stays],
     "Resources of a suspended Job can change": [symptoms.resources_of_a_suspended_job],
     "Pod-level resources have other defaults, and can be resized": [
-        symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_can_be_resized],
+        symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_outlast_an_update,
+        symptoms.resources_of_a_pod_can_be_resized],
     "Sidecars have restart rules": [symptoms.sidecar_has_restart_rules],
     "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
     "A ResourceSlice has either devices or counters": [symptoms.absent_devices_have_no_owner, symptoms.counters_have_slices_of_their_own],

@@ -409,6 +409,14 @@ def external_name_has_no_traffic_policy(d):
     return only_at(d, r"^\.spec\.internalTrafficPolicy$") or differing_fields(d) == {".spec.internalTrafficPolicy"}
 
 
+def node_port_of_an_external_name_is_allocated(d):
+    """When the type changes, Kubernetes takes any such number as allocated, even 22 or that of another Service."""
+    if trees.get(d.before, "spec", "type") != "ExternalName" or not d.theirs.is_success or not only_refused_for(d.ours, r"\]\.nodePort$"):
+        return False
+    refused = [d.theirs.content["spec"]["ports"][int(re.search(r"\d+", field)[0])] for field, _ in d.ours.causes]
+    return all(port.get("nodePort") in values_at(d.before, "spec.ports.nodePort") for port in refused)
+
+
 def owners_outlast_an_unfit_value(d):
     """Kubernetes drops all managedFields if an ignored part has a wrong type, if an item lacks its key, or if one repeats in a conversion."""
     if d.level == "owners":
@@ -483,6 +491,12 @@ def resources_of_a_pod_get_later_defaults(d):
     else:
         fields = d.level == "object" and all(theirs == ABSENT for _, _, theirs in d.places) and [path for path, _, _ in d.places]
     return fields and all(field.startswith(".spec.resources.") and not any(values_at(d.request.body, field)) for field in fields)
+
+
+def resources_of_a_pod_outlast_an_update(d):
+    """An update without them now keeps them."""
+    return (d.kind.name == "Pod" and d.ours.is_success and only_refused_for(d.theirs, "^spec$")
+            and '\n+ "Resources": null' in d.theirs.message and d.ours.content["spec"] == d.before["spec"])
 
 
 def resources_of_a_pod_can_be_resized(d):
