@@ -20,7 +20,7 @@ DELIBERATE = {
         symptoms.unchanged_field_has_no_conflict, symptoms.unchanged_field_keeps_its_owners, symptoms.generation_needs_a_change,
         symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
         symptoms.empty_list_is_not_set],
-    "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_status_refuses_no_update],
+    "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
     "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
@@ -45,6 +45,7 @@ FAULTS_OF_KUBERNETES = {
     "Its field manager gives up if one value does not fit a schema": [
         symptoms.owners_outlast_an_unfit_value, symptoms.apply_outlasts_a_conversion],
     "It leaves a namespace without finalizers terminating": [symptoms.finalized_namespace_goes_at_once],
+    "It believes the QoS class that a new pod states": [symptoms.class_of_a_new_pod_is_computed],
     "It overlooks claims in a resize": [symptoms.resize_keeps_claims],
     "It converts between annotations and internal fields with losses": [
         symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed],
@@ -62,9 +63,11 @@ CHANGED_SINCE_THE_JUDGE = {
     "Pod-level resources have other defaults, and can be resized": [
         symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_outlast_an_update,
         symptoms.resources_of_a_pod_can_be_resized],
+    "The status of a ResourceClaim owns no metadata": [symptoms.status_of_a_claim_owns_no_metadata],
     "Sidecars have restart rules": [symptoms.sidecar_has_restart_rules],
     "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
-    "A ResourceSlice has either devices or counters": [symptoms.absent_devices_have_no_owner, symptoms.counters_have_slices_of_their_own],
+    "A ResourceSlice has either devices or counters": [
+        symptoms.absent_devices_have_no_owner, symptoms.absent_devices_cannot_be_removed, symptoms.counters_have_slices_of_their_own],
 }
 
 GROUPS = {"deliberate": DELIBERATE, "as in earlier releases": COMPATIBLE, "fault of Kubernetes": FAULTS_OF_KUBERNETES,

@@ -44,6 +44,7 @@ class Difference(Exception):
     ours: Answer
     theirs: Answer
     places: list  # Of trees.differences.
+    unchanged: Answer | None = None  # If only kube-apiserver finds an update invalid: its answer to an empty patch.
 
 
 class Pair:
@@ -95,7 +96,11 @@ class Pair:
             return Difference(level, self.kind, request, self.stored, self.stored_owners, ours, theirs, places)
 
         if ours.status != theirs.status and (ours.is_success or theirs.is_success):
-            raise difference("acceptance", ours.status, theirs.status)
+            found = difference("acceptance", ours.status, theirs.status)
+            if self.stored and theirs.status == 422 and request.method in ("PUT", "PATCH"):
+                self.send(1, Request("PATCH", request.path, {}, MERGE, {"dryRun": "All"}))
+                found.unchanged = self.receive(1)
+            raise found
         if ours.status != theirs.status:
             self.refusals.append(difference("status", ours.status, theirs.status))
         elif not ours.is_success:

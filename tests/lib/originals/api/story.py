@@ -58,7 +58,7 @@ class Story:
         return self.pair.write(self.path, Request(method, path, body, media, query))
 
     def create(self):
-        self.pair.kind = self.catalog.kind_of(self.manifest)
+        self.use_version(self.catalog.kind_of(self.manifest))
         content, _ = self.change(self.manifest)
         if self.write("POST", self.kind.collection, content, self.encoding(), "creator"):
             self.manifest = content

@@ -5,7 +5,7 @@ import re
 
 import owners
 import trees
-from edits import LIST_KEYS
+from edits import LIST_KEYS, Edit, perform
 from trees import ABSENT
 
 OPTIONAL_KEYS = {"secrets": "name", "conditions": "type"}
@@ -32,6 +32,20 @@ def values_at(content, field):
     """The values of a field as errors name it, in all items of the lists on its way."""
     wanted = re.sub(r"\[.*?\]", "", field).lstrip(".")
     return [value for path, value in trees.walk(content) if ".".join(step for step in path if isinstance(step, str)) == wanted]
+
+
+def sent_content(d):
+    """The body of the request, or the object that a JSON patch makes."""
+    if not isinstance(d.request.body, list) or subresource_of(d) == "scale":
+        return d.request.body
+    content = trees.copy(d.before)
+    for edit in d.request.body:
+        path = []
+        for step in edit["path"].split("/")[1:]:
+            is_index = isinstance(trees.get(content, *path), list)
+            path.append(int(step) if is_index else step.replace("~1", "/").replace("~0", "~"))
+        perform(content, Edit(edit["op"], path, edit.get("value")))
+    return content
 
 
 def is_applier(d, manager):
@@ -112,19 +126,19 @@ def has_manager_of_other_version(d):
 def is_unfit_for_conversion(d):
     """Whether an item repeats, or the write sets the field that only one version of a Thing has."""
     conditions = trees.get(d.before, "metadata", "annotations", "autoscaling.alpha.kubernetes.io/conditions")
-    if has_repeated_item([d.request.body, d.before, d.ours.content, {"conditions": json.loads(conditions or "[]")}]):
+    if has_repeated_item([sent_content(d), d.before, d.ours.content, {"conditions": json.loads(conditions or "[]")}]):
         return True
-    return d.kind.api_version == "a.test/v2" and re.search("['/]newer'", str(d.request.body))
+    return d.kind.api_version == "a.test/v2" and values_at(sent_content(d), "spec.newer")
 
 
 def has_lost_owners(d):
     if d.theirs.owners != [{}]:
         return False
-    if d.kind.is_custom and isinstance(d.request.body, dict) and has_wrong_type(d.kind.schema, d.request.body):
+    if d.kind.is_custom and subresource_of(d) != "scale" and has_wrong_type(d.kind.schema, sent_content(d)):
         return True
     if has_manager_of_other_version(d) and is_unfit_for_conversion(d):
         return True
-    return any(has_keyless_item(content) for content in (d.request.body, d.before, d.ours.content))
+    return any(has_keyless_item(content) for content in (sent_content(d), d.before, d.ours.content))
 
 
 # ---- Symptoms ----
@@ -219,36 +233,20 @@ def finalize_keeps_metadata(d):
 
 
 def stored_error_refuses_no_update(d):
-    """Kubernetes refuses the unchanged spec of a pod that a Binding has annotated wrongly, or an unchanged one with free-form members."""
+    """Kubernetes checks some writes less, such as a Binding. It then refuses even an empty patch, with each of these errors."""
+    if d.kind.is_custom or subresource_of(d) not in ("", "status") or not d.unchanged or not d.unchanged.causes or not d.theirs.causes:
+        return False
+    return all(error in d.unchanged.content["details"]["causes"] for error in d.theirs.content["details"]["causes"])
+
+
+def stored_custom_error_refuses_no_update(d):
+    """Kubernetes spares an unchanged spec too, unless it has free-form members."""
     if not d.before or statuses(d) != (200, 422):
         return False
     old, new = d.before.get("spec"), d.ours.content.get("spec")
-    if d.kind.name == "Pod" and only_refused_for(d.theirs, r"^metadata\.annotations\[.*\]$"):
-        keys = [field.partition("[")[2][:-1] for field, _ in d.theirs.causes]
-        old_notes, new_notes = (pod["metadata"].get("annotations", {}) for pod in (d.before, d.ours.content))
-        return old == new and all(key in old_notes and old_notes[key] == new_notes.get(key) for key in keys)
-    if d.kind.name == "Pod":
-        return old == new and only_refused_for(d.theirs, r"^\[\]$") and "static pods do not support resource claims" in d.theirs.message
     if d.kind.name != "Thing" or not (trees.get(old, "free") or trees.get(old, "inner")) or not only_refused_for(d.theirs, "^(spec|<nil>)"):
         return False
     return new.get("replicas", 0) == old.get("size") if subresource_of(d) == "scale" else old == new
-
-
-def stored_status_refuses_no_update(d):
-    """Kubernetes stores a swap capacity below 1, or two states of one container, and then refuses writes that keep that capacity or the unfinished state."""
-    if not d.before or statuses(d) != (200, 422):
-        return False
-    old, new = d.before.get("status"), d.ours.content.get("status")
-    if only_refused_for(d.theirs, r"^metadata\.nodeSwapStatus\.capacity$"):
-        return old == new
-    if not only_refused_for(d.theirs, r"^status\.\w+Statuses\[\d+\]\.state$"):
-        return False
-
-    def was_also_unfinished(field):
-        name, index = re.search(r"(\w+)\[(\d+)\]", field).groups()
-        return any(item["name"] == old[name][int(index)]["name"] and "terminated" not in item["state"] for item in old[name])
-
-    return all(was_also_unfinished(field) for field, _ in d.theirs.causes)
 
 
 def unused_generate_name(d):
@@ -333,6 +331,11 @@ def new_object_has_no_grace_period(d):
     return is_apply(d) and not d.before and only_at(d, r"^\.metadata\.deletionGracePeriodSeconds$")
 
 
+def class_of_a_new_pod_is_computed(d):
+    """Kubernetes takes it from the sent status, so a pod without requests can call itself Guaranteed."""
+    return only_at(d, r"^\.status\.qosClass$") and not d.before and d.places[0][2] == trees.get(d.request.body, "status", "qosClass")
+
+
 def resize_keeps_claims(d):
     """Kubernetes overlooks claims when it compares: it refuses every resize of a container that has some, and lets one add them."""
     if not d.request.path.endswith("/resize") or d.level != "acceptance":
@@ -377,9 +380,7 @@ def applied_empty_list_keeps_its_parent(d):
 
 def template_has_no_foreign_source(d):
     """Its feature is off, but Kubernetes drops it only from the claims that are made of the template."""
-    sent = [value for path, value in trees.walk(d.request.body) if "dataSourceRef" in path[-1:]]
-    if isinstance(d.request.body, list):
-        sent += [edit.get("value") for edit in d.request.body if edit["path"].endswith("/dataSourceRef")]
+    sent = [value for path, value in trees.walk(sent_content(d)) if "dataSourceRef" in path[-1:]]
     if d.level == "acceptance" and d.ours.is_success and any(trees.get(source, "namespace") is not None for source in sent):
         if d.kind.name == "StatefulSet" and d.before and only_refused_for(d.theirs, "^spec$"):
             return d.ours.content["spec"].get("volumeClaimTemplates") == d.before["spec"].get("volumeClaimTemplates")
@@ -518,6 +519,18 @@ def resources_of_a_pod_can_be_resized(d):
 def absent_devices_have_no_owner(d):
     """1.34 writes a null in their place."""
     return d.kind.name == "ResourceSlice" and differing_fields(d) == {".spec.devices"} and d.ours.is_success and not d.ours.content["spec"]["devices"]
+
+
+def absent_devices_cannot_be_removed(d):
+    """In 1.34, a JSON patch finds that null."""
+    return (d.kind.name == "ResourceSlice" and statuses(d) == (422, 200) and not d.ours.causes and not d.before["spec"]["devices"]
+            and isinstance(d.request.body, list) and any(edit["op"] != "add" and edit["path"] == "/spec/devices" for edit in d.request.body))
+
+
+def status_of_a_claim_owns_no_metadata(d):
+    """In 1.34 it owns generateName, which it can change."""
+    return (d.kind.name == "ResourceClaim" and subresource_of(d) == "status" and d.ours.is_success
+            and ".metadata.generateName" in differing_fields(d) and all(field.startswith(".metadata.") for field in differing_fields(d)))
 
 
 def sidecar_has_restart_rules(d):
