@@ -263,9 +263,11 @@ static struct err *normalize_schema_or(struct pass *p, const struct frame *at, s
 	struct type wrapper = type_of_field(t, f);
 	struct type schema = type_of_field(
 		wrapper, type_field(wrapper, f->type == FIELD_SCHEMA_OR_BOOL ? 1 : 0));
+	/* In Kubernetes these types decode themselves, and never strictly. */
+	struct pass lenient = { .arena = p->arena, .keep_nulls = p->keep_nulls };
 
 	if (v->type == VALUE_OBJECT)
-		return normalize_message(p, at, schema, v);
+		return normalize_message(&lenient, at, schema, v);
 	if (f->type == FIELD_SCHEMA_OR_BOOL) {
 		if (v->type != VALUE_BOOL)
 			return err_new(ERR_BAD_REQUEST, "boolean or JSON schema expected");
@@ -275,7 +277,7 @@ static struct err *normalize_schema_or(struct pass *p, const struct frame *at, s
 		return err_new(ERR_BAD_REQUEST,
 			       "json: cannot unmarshal %s into Go value of type v1.JSONSchemaProps",
 			       go_json_word(v));
-	return normalize_field(p, at, wrapper, type_field(wrapper, 1), v);
+	return normalize_field(&lenient, at, wrapper, type_field(wrapper, 1), v);
 }
 
 /* The value of null as a list item or map value. */

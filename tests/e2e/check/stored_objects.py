@@ -75,6 +75,9 @@ def check_custom_objects():
     definition = create("apiextensions.k8s.io/v1", "CustomResourceDefinition", False, "things.stored.test", spec={
         "group": "stored.test", "scope": "Namespaced", "names": {"kind": "Thing", "plural": "things"}, "versions": versions})
     refuses("empty_category", definition.patch(spec={"names": {"categories": [""]}}), "spec.names.categories[0]")
+    schema = {"type": "object", "properties": {"a": {"type": "array", "items": {"type": "string", "unknown": 1}}}}
+    strict = definition.patch("?fieldValidation=Strict&dryRun=All", spec={"versions": [{**versions[0], "schema": {"openAPIV3Schema": schema}}]})
+    stores("items_of_a_schema_are_not_strict", strict, "spec.versions.0.schema.openAPIV3Schema.properties.a.items", {"type": "string"})
 
     thing = create("stored.test/v1", "Thing", spec={"map": {"a": "b"}})
     stores("apply_keeps_a_map_that_it_empties", thing.apply(spec={"map": {}}), "spec", {"map": {}})
@@ -299,6 +302,7 @@ def check_services():
     stores("new_type_with_fewer_ports", service.patch(spec={"type": "ClusterIP", "ports": allocated[:1]}), "spec.ports.0.nodePort", None)
     external = {"type": "ExternalName", "externalName": "a.test", "internalTrafficPolicy": "Local"}
     stores("external_name_has_no_policy", service.patch(spec=external), "spec.internalTrafficPolicy", None)
+    stores("external_name_keeps_no_address", shared.patch(spec={**external, "clusterIPs": None}), "spec.clusterIP", None)
 
 
 def check_policies():

@@ -96,6 +96,9 @@ static void sync_cluster_ips(struct arena *a, struct value *spec, const struct v
 			set_first_ip(a, spec);
 		return;
 	}
+	/* Older clients know only clusterIP. */
+	if (value_empty(value_get(spec, "clusterIPs")) && same_field(a, spec, old, "clusterIP"))
+		copy_field(a, spec, old, "clusterIPs");
 	/* A change of clusterIP updates clusterIPs, but not the other way round, which validation
 	 * rejects. */
 	if (same_field(a, spec, old, "clusterIP") || !same_field(a, spec, old, "clusterIPs"))
