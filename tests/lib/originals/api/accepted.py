@@ -19,7 +19,7 @@ DELIBERATE = {
     "A write is judged by what it stores, not by its spelling or its ignored parts": [
         symptoms.unchanged_field_has_no_conflict, symptoms.unchanged_field_keeps_its_owners, symptoms.generation_needs_a_change,
         symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
-        symptoms.empty_list_is_not_set],
+        symptoms.empty_list_is_not_set, symptoms.last_answer_has_the_stored_form],
     "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
     "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
@@ -51,7 +51,8 @@ FAULTS_OF_KUBERNETES = {
         symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed],
     "It goes on with an empty object if a delete drops the last finalizer": [
         symptoms.dry_delete_answers_like_a_real_one, symptoms.delete_meets_its_precondition],
-    "It hides the traffic policy of an ExternalName only in some answers": [symptoms.external_name_has_no_traffic_policy],
+    "Some answers show fields that an ExternalName cannot have": [
+        symptoms.external_name_has_no_traffic_policy, symptoms.external_name_has_no_cluster_ips],
     "It takes the node ports of an ExternalName as allocated": [symptoms.node_port_of_an_external_name_is_allocated],
     "It misses the schema of some selectable fields": [symptoms.selectable_fields_find_their_schema],
 }
@@ -64,7 +65,7 @@ CHANGED_SINCE_THE_JUDGE = {
         symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_outlast_an_update,
         symptoms.resources_of_a_pod_can_be_resized],
     "The status of a ResourceClaim owns no metadata": [symptoms.status_of_a_claim_owns_no_metadata],
-    "Sidecars have restart rules": [symptoms.sidecar_has_restart_rules],
+    "Restart rules of init containers have other checks": [symptoms.sidecar_has_restart_rules, symptoms.restart_rules_need_a_policy],
     "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
     "A ResourceSlice has either devices or counters": [
         symptoms.absent_devices_have_no_owner, symptoms.absent_devices_cannot_be_removed, symptoms.counters_have_slices_of_their_own],

@@ -97,8 +97,9 @@ class Pair:
 
         if ours.status != theirs.status and (ours.is_success or theirs.is_success):
             found = difference("acceptance", ours.status, theirs.status)
-            if self.stored and theirs.status == 422 and request.method in ("PUT", "PATCH"):
-                self.send(1, Request("PATCH", request.path, {}, MERGE, {"dryRun": "All"}))
+            is_update = request.method in ("PUT", "PATCH") or request.path.endswith("/eviction")  # That writes the status.
+            if self.stored and theirs.status == 422 and is_update:
+                self.send(1, Request("PATCH", request.path.replace("/eviction", "/status"), {}, MERGE, {"dryRun": "All"}))
                 found.unchanged = self.receive(1)
             raise found
         if ours.status != theirs.status:

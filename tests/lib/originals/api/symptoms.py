@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How the causes in accepted.py show. A symptom matches a Difference `d` as narrowly as it can."""
+import itertools
 import json
 import re
 
@@ -190,7 +191,10 @@ def orphan_dependents_false_is_background(d):
     if trees.get(d.request.body, "orphanDependents") is not False or statuses(d) != (200, 202):
         return False
     paths = [path for path, _, _ in trees.differences(d.ours.content, d.theirs.content)]
-    return not paths or (d.kind.name == "Namespace" and paths == [".metadata.finalizers"])
+    if d.kind.name != "Namespace":
+        return not paths
+    marks = set() if d.before["spec"] else {".metadata.deletionTimestamp", ".status.phase"}  # See finalized_namespace_goes_at_once.
+    return set(paths) <= {".metadata.finalizers", *marks}
 
 
 def eviction_marks_only_pods_that_it_ends(d):
@@ -234,7 +238,7 @@ def finalize_keeps_metadata(d):
 
 def stored_error_refuses_no_update(d):
     """Kubernetes checks some writes less, such as a Binding. It then refuses even an empty patch, with each of these errors."""
-    if d.kind.is_custom or subresource_of(d) not in ("", "status") or not d.unchanged or not d.unchanged.causes or not d.theirs.causes:
+    if d.kind.is_custom or subresource_of(d) not in ("", "status", "eviction") or not d.unchanged or not d.unchanged.causes or not d.theirs.causes:
         return False
     return all(error in d.unchanged.content["details"]["causes"] for error in d.theirs.content["details"]["causes"])
 
@@ -295,6 +299,8 @@ def apply_leaves_no_husk(d):
     """An object whose last field an apply gives up is removed. Kubernetes may keep its zeros, or make it a null and refuse that."""
     if not is_apply(d) or not d.before or not d.ours.is_success:
         return False
+    if d.kind.is_custom and d.places == [(".spec.inner.metadata", ABSENT, {})]:  # In an embedded object, that null becomes empty.
+        return any(values_at(d.before, "spec.inner.metadata")) and not values_at(d.request.body, "spec.inner.metadata")
     if d.level == "object":
         return all(ours == ABSENT and is_husk(theirs) and not values_at(d.request.body, path) for path, ours, theirs in d.places)
     fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
@@ -397,7 +403,18 @@ def partial_metadata_is_complete(d):
 
 def second_cpu_target_is_kept(d):
     """In autoscaling/v1, Kubernetes loses all targets for the utilization of CPU but the first."""
+    def without_second(item):
+        annotations = dict(item["metadata"].get("annotations", {}))
+        metrics = json.loads(annotations.pop("autoscaling.alpha.kubernetes.io/metrics", "[]"))
+        others = [m for m in metrics if trees.get(m, "resource", "name") != "cpu" or "targetAverageUtilization" not in m["resource"]]
+        return {**item, "metadata": {**item["metadata"], "annotations": annotations}}, others
+
+    def outline(answer):
+        return [event for event, _ in itertools.groupby(zip(answer.content["types"], map(without_second, answer.content["objects"])))]
+
     second = '"resource":{"name":"cpu","targetAverageUtilization"'
+    if "watch" in d.request.query:
+        return second in str(d.ours.content) and outline(d.ours) == outline(d.theirs)
     return only_at(d, r"\.annotations") and all(second in str(ours) and second not in str(theirs) for _, ours, theirs in d.places)
 
 
@@ -418,6 +435,20 @@ def external_name_has_no_traffic_policy(d):
     if trees.get(d.before, "spec", "type") != "ExternalName":
         return False
     return only_at(d, r"^\.spec\.internalTrafficPolicy$") or differing_fields(d) == {".spec.internalTrafficPolicy"}
+
+
+def external_name_has_no_cluster_ips(d):
+    """Kubernetes stores none either, but its answers derive them from clusterIP. It refuses such a Service."""
+    return (only_at(d, r"^\.spec\.clusterIPs$") and d.ours.content["spec"]["type"] == "ExternalName"
+            and d.places[0][1:] == (ABSENT, [d.ours.content["spec"].get("clusterIP")]))
+
+
+def last_answer_has_the_stored_form(d):
+    """If a write drops the last finalizer, Kubernetes stores nothing, and so repeats an empty list that it would store as null."""
+    if d.level != "object" or d.kind.is_custom or d.request.method not in ("PUT", "PATCH"):
+        return False
+    is_last = trees.get(d.before, "metadata", "deletionTimestamp") and not trees.get(sent_content(d), "metadata", "finalizers")
+    return is_last and all((ours, theirs) == (None, []) for _, ours, theirs in d.places)
 
 
 def node_port_of_an_external_name_is_allocated(d):
@@ -537,6 +568,12 @@ def sidecar_has_restart_rules(d):
     """They came with RestartAllContainers."""
     return (d.ours.is_success and only_refused_for(d.theirs, r"\.initContainers\[\d+\]\.restartPolicyRules$")
             and all(reason == "FieldValueForbidden" for _, reason in d.theirs.causes))
+
+
+def restart_rules_need_a_policy(d):
+    """1.34 overlooks the rules of an init container without a restartPolicy."""
+    return (d.theirs.is_success and only_refused_for(d.ours, r"\.initContainers\[\d+\]\.restartPolicy$")
+            and all(reason == "FieldValueRequired" and values_at(d.theirs.content, f"{field}Rules") for field, reason in d.ours.causes))
 
 
 def resize_adds_only_cpu_and_memory(d):
