@@ -14,7 +14,7 @@ import os
 import shutil
 import sys
 
-from tests.runner import builds, catalog, selection
+from tests.runner import builds, catalog, estimates, qualify_io, results, selection
 from tests.runner.builds import BUILD, CORES, TREE
 from tests.runner.job import Pool
 from tests.runner.report import Report
@@ -27,6 +27,7 @@ EXAMPLES = """examples:
   ./runtests e2e/api/watches         one script
   ./runtests --long --list           the names of all jobs
   ./runtests long/sim/store/3        one part of --long
+  ./runtests --qualify --minutes 30  the tests whose results are the oldest
 
 CONFIGURE_OPTIONS has further options of configure for build/release.
 """
@@ -53,12 +54,22 @@ def parse_arguments() -> argparse.Namespace:
         (Extent.LONG, "--all and the long tests, which take hours"),
     ]:
         extents.add_argument(f"--{extent.name.lower()}", dest="extent", action="store_const", const=extent, help=text)
+    extents.add_argument("--qualify", action="store_true",
+                         help=f"the tests of --long that lack a result for this commit in {results.PATH}")
+    add("--minutes", type=positive, default=math.inf, metavar="N",
+        help="with --qualify: start only tests that are expected to end in this time")
     add("--filter", default="", metavar="TEXT", help="only jobs and unit tests with such a name")
     add("--coverage", action="store_true", help="count the lines and branches that the tests execute")
     add("--list", action="store_true", help="print the names of the selected jobs and run none")
     add("--scripts", type=positive, default=min(2 * CORES + 1, 12), metavar="N",
         help="end-to-end scripts at the same time (here: %(default)s)")
     options = parser.parse_intermixed_args()
+    if options.qualify and (options.filter or options.coverage):
+        parser.error("--qualify takes neither --filter nor --coverage")
+    if options.minutes < math.inf and not options.qualify:
+        parser.error("--minutes needs --qualify")
+    if options.qualify:
+        options.extent = Extent.LONG
     if not options.extent:
         options.extent = Extent.ALL if options.names or options.filter or options.coverage else Extent.BASIC
     return options
@@ -97,23 +108,48 @@ def set_environment(long: bool) -> None:
         os.environ["GOMAXPROCS"] = "1"
 
 
+def estimated(tests: list[catalog.Test]) -> list[catalog.Test]:
+    table = results.read(TREE / results.PATH)
+    for test in tests:
+        estimates.estimate(test.job, table, CORES)
+    return tests
+
+
+def print_names(tests: list[catalog.Test]) -> int:
+    for test in tests:
+        print(test.job.name)
+    return 0
+
+
+def qualify(options: argparse.Namespace, scheduler: Scheduler) -> int:
+    all_tests = estimated(catalog.with_full_searches(catalog.all_tests()))
+    tests = selection.select(all_tests, TREE, options.names, extent=Extent.LONG)
+    qualification = qualify_io.Qualification(TREE, all_tests, scheduler)
+    seconds = options.minutes * 60
+    if options.list:
+        return print_names(qualification.within(qualification.due(tests), seconds))
+    return qualification.run(tests, seconds)
+
+
 def run(options: argparse.Namespace, report: Report) -> int:
     long = options.extent is Extent.LONG or any(map(selection.names_long_tests, options.names))
     places = {Pool.WAITING: options.scripts, Pool.COMPUTING: CORES}
-    scheduler = Scheduler(report, places, math.inf if long else TOTAL_S)
+    scheduler = Scheduler(report, places, cores=CORES) if long else Scheduler(report, places, TOTAL_S)
+    if options.qualify and not options.list:
+        report.say(f"the candidate is {qualify_io.candidate_of(TREE)}")
     with contextlib.redirect_stdout(sys.stderr if options.list else sys.stdout):
         scheduler.run(builds.preparation(package_options(options, long)))
     if report.counts["FAIL"]:
         return report.finish()
-    tests = selection.select(catalog.all_tests(), TREE, options.names, options.filter, options.extent)
+    if options.qualify:
+        return qualify(options, scheduler)
+    tests = selection.select(estimated(catalog.all_tests()), TREE, options.names, options.filter, options.extent)
     if options.coverage:
         tests = catalog.with_coverage(tests)
     if options.list:
-        print(*(test.job.name for test in tests), sep="\n")
-        return 0
-    jobs = catalog.jobs_of(tests)
-    catalog.set_expected_times(jobs)
-    scheduler.run(jobs)
+        return print_names(tests)
+    for jobs in catalog.phases_of(tests) if long else [catalog.jobs_of(tests)]:
+        scheduler.run(jobs)
     if options.coverage:
         scheduler.run([builds.coverage_report()])
     return report.finish()
@@ -128,13 +164,16 @@ def main() -> int:
         except BlockingIOError:
             print("runtests: it runs already in this tree", file=sys.stderr)
             return 2
-        if not options.list and options.extent is not Extent.REST:
+        if not (options.list or options.qualify or options.extent is Extent.REST):
             shutil.rmtree(catalog.LOGS, ignore_errors=True)
         catalog.LOGS.mkdir(exist_ok=True)
         try:
             return run(options, Report(catalog.LOGS))
         except selection.NoMatch as error:
             print(f"runtests: no test matches '{error}'; --list shows the names", file=sys.stderr)
+            return 2
+        except (qualify_io.NoCommit, results.Damaged) as error:
+            print(f"runtests: {error}", file=sys.stderr)
             return 2
         except (Interrupted, KeyboardInterrupt):
             print("runtests: interrupted", file=sys.stderr)

@@ -5,7 +5,7 @@ import shlex
 import subprocess
 from pathlib import Path
 
-from tests.runner.job import Job, Kind, Pool
+from tests.runner.job import Job, Kind
 
 TREE = Path(__file__).resolve().parents[2]
 BUILD = TREE / "build"
@@ -36,6 +36,7 @@ OPTIONS = {
     "coverage": ["CC=ccache gcc", f"{INSTRUMENTED} -O0 -Wno-sign-compare", "--enable-coverage"],
 }
 RELEASE = "build/release"  # The job that builds tripod and the programs that scripts use.
+BUILD_S = {RELEASE: 250, "build/asan": 1200, "build/tsan": 200}  # From nothing, beside other jobs.
 
 
 def configuration(directory: str) -> list[Job]:
@@ -69,15 +70,25 @@ def programs(target: str) -> list[str]:
 
 def make(name: str, directory: str, arguments: list[str]) -> Job:
     command = ["make", "-C", str(BUILD / directory), f"-j{CORES}", "--keep-going", *arguments]
-    one_make = frozenset([f"build/{directory}"])
-    if name.startswith("long/"):  # It has the limit of a test, so other jobs must not slow it down.
-        return Job(name, command, Kind.BUILD, Pool.ALONE)
-    return Job(name, command, Kind.BUILD, exclusive=one_make, limit_s=3600, niceness=BACKGROUND)
+    job = Job(name, command, Kind.BUILD, cores=CORES, expected_s=BUILD_S.get(name, 50))
+    if not name.startswith("long/"):  # Such a build is a test, with the limit of a test.
+        job.exclusive, job.limit_s, job.niceness = frozenset([f"build/{directory}"]), 3600, BACKGROUND
+    return job
 
 
 def release() -> Job:
     job = make(RELEASE, "release", ["all", "extra-programs"])
     job.niceness = 0  # All scripts wait for it.
+    return job
+
+
+def shared_input(action: str, need: str) -> Job:
+    """The action is download or build. A need is KIND or KIND=ARGUMENT: see tests/inputs."""
+    kind, *argument = need.split("=", 1)
+    command = [str(TREE / "tests/inputs" / kind), action, *argument]
+    job = Job(f"inputs/{action}/{need}", command, Kind.STEP, exclusive=frozenset(["inputs"]), limit_s=3600)
+    if action == "build":
+        job.after = [RELEASE, shared_input("download", need).name]
     return job
 
 

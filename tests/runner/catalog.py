@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """All tests of the tree, and the jobs that run a selection of them."""
+import fnmatch
 import os
 import platform
 import re
@@ -18,6 +19,11 @@ INSTALLED_PROGRAMS = "tripod tripod-fence tripod-pause"
 # With the programs and files that scripts use beside them.
 SCRIPT_PROGRAMS = f"{INSTALLED_PROGRAMS} $(filter-out $(fuzz_programs),$(EXTRA_PROGRAMS)) dist/tripod-master.service"
 SCRIPT_LIMIT_S = 600
+SCRIPT_CORES = 0.35  # Until it is measured.
+SEARCH_S = 600
+# Fuzz drivers for what arrives without credentials, and for the content of images.
+EXPOSED_DRIVERS = "agent api dns edge image jwt layer login net request wire".split()
+EXPOSED_SEARCH_S = 3600
 BASIC_SCRIPTS = re.findall(r"^[^#\n]+$", (TREE / "tests/runner/basic-scripts").read_text(), re.M)
 # Of one unit test. At its low priority it may get less than a twentieth of a core while builds and
 # scripts run, so the limit that suits a run by hand would end tests that do not hang.
@@ -45,11 +51,12 @@ SCRIPT_SUBJECTS = {
 }
 
 
-@dataclass
+@dataclass(eq=False)
 class Test:
     job: Job
     subjects: list[str] = field(default_factory=list)  # Directories by which it is selected.
     program: tuple[str, str] | None = None  # Build directory and path of what must be built for it.
+    needs: list[str] = field(default_factory=list)  # Of tests/inputs.
     is_quick: bool = False
     is_basic: bool = False  # Part of a run without arguments.
     is_unit: bool = False  # Its program takes --filter.
@@ -61,34 +68,44 @@ class Test:
 
 
 def declarations(script: Path) -> dict[str, str]:
-    """The lines "# key: value" of the comment at the top of a script."""
-    found = {}
+    """The lines "# key: value" of the comment at the top of a script. Those of `needs` add up."""
+    found: dict[str, str] = {}
     for line in script.read_text(errors="replace").split("\n"):
         if not line.startswith("#"):
             break
         if match := re.fullmatch(r"# (exclusive|parts|quick|sanitized|time-limit): *(.+)", line):
             found[match[1]] = match[2].strip()
+        elif line.startswith("# needs:"):
+            found["needs"] = found.get("needs", "") + line.removeprefix("# needs:")
     return found
+
+
+def needs_of(declared: dict[str, str], part: str) -> list[str]:
+    words = (word.rpartition(":") for word in declared.get("needs", "").split())
+    return [need for parts, _, need in words if fnmatch.fnmatchcase(part, parts or "*")]
 
 
 def script_test(script: Path, top: Path, declared: dict[str, str], part: str) -> Test:
     path = script.relative_to(top).as_posix()
     job = Job(
-        f"e2e/{path}", [str(script)], pool=Pool.WAITING, after=[builds.RELEASE],
+        f"e2e/{path}", [str(script)], pool=Pool.WAITING, after=[builds.RELEASE], cores=SCRIPT_CORES,
         exclusive=frozenset(declared.get("exclusive", "").split()),
         limit_s=int(declared.get("time-limit", SCRIPT_LIMIT_S)),
     )
     if path.startswith("long/"):
-        # They build packages, boot machines and measure.
-        job.name, job.pool = f"long/e2e/{path.removeprefix('long/')}", Pool.ALONE
+        job.name = f"long/e2e/{path.removeprefix('long/')}"
+        if declared.get("sanitized") == "no":  # It builds packages or boots machines.
+            job.cores = min(2, CORES)
     else:
         job.environment = {"OPENSSL_CONF": str(TREE / "tests/runner/openssl.cnf")}
+    if "machine" in job.exclusive:
+        job.pool, job.cores = Pool.ALONE, CORES
     if part:
         job.name += f"/{part}"
         job.command.append(part)
     rows = (subjects for start, subjects in SCRIPT_SUBJECTS.items() if path.startswith(start))
     subjects = [f"tests/e2e/{path}", *next(rows, [script.parent.name])]
-    test = Test(job, subjects, is_quick=declared.get("quick") == "yes")
+    test = Test(job, subjects, needs=needs_of(declared, part), is_quick=declared.get("quick") == "yes")
     test.is_basic = path in BASIC_SCRIPTS
     test.takes_any_build = "sanitized" not in declared
     if declared.get("sanitized") == "yes":
@@ -113,7 +130,7 @@ def in_build(script: Test, directory: str, wrapper: list[str]) -> Test:
     """The same script with the slower programs of another build directory."""
     job = replace(script.job, after=[builds.name_of(directory)], limit_s=LIMIT_S)
     job.command = ["env", f"BUILD={BUILD / directory}", *wrapper, *job.command]
-    return Test(job, script.subjects, (directory, SCRIPT_PROGRAMS))
+    return Test(job, script.subjects, (directory, SCRIPT_PROGRAMS), script.needs)
 
 
 def sanitized_tests(scripts: list[Test]) -> list[Test]:
@@ -187,6 +204,21 @@ def fuzz_tests(paths: list[str]) -> list[Test]:
     return tests
 
 
+def with_full_searches(tests: list[Test]) -> list[Test]:
+    """The times of a qualification. A search continues with the inputs that its other parts found."""
+    found = []
+    for test in tests:
+        directory, driver = os.path.split(test.job.name)
+        if directory != "long/fuzz":
+            found.append(test)
+            continue
+        job = replace(test.job, expected_s=SEARCH_S, limit_s=LIMIT_S, exclusive=frozenset([test.job.name]))
+        job.environment = {"FUZZ_SECONDS": str(SEARCH_S)}
+        parts = EXPOSED_SEARCH_S // SEARCH_S if driver in EXPOSED_DRIVERS else 1
+        found += [replace(test, job=replace(job, name=f"{job.name}/{part + 1}")) for part in range(parts)]
+    return found
+
+
 def seeds(first: int, count: int) -> list[str]:
     return ["--seed", str(first), "--seeds", str(count)]
 
@@ -249,8 +281,8 @@ def simulations() -> list[Test]:
     for test, (_, directory, path, _) in zip(tests, rows):
         test.is_basic = directory == "release" and not test.is_long
         test.subjects += ["store"] if path == SIM else ["ctrl", "sched"]
-        if test.is_long:
-            test.job.exclusive = frozenset(["simulator"])  # A part uses all cores.
+        if "--jobs" in test.job.command:
+            test.job.cores = CORES
     return tests
 
 
@@ -285,10 +317,11 @@ def all_tests() -> list[Test]:
     ]
 
 
-def jobs_of(tests: list[Test]) -> list[Job]:
-    """Those of the tests, and the builds that they need."""
-    jobs = [test.job for test in tests]
-    needed = {name for job in jobs for name in job.after}
+def builds_of(tests: list[Test]) -> list[Job]:
+    jobs = []
+    needed = {name for test in tests for name in test.job.after}
+    if any(test.needs for test in tests):
+        needed.add(builds.RELEASE)
     if builds.RELEASE in needed:
         jobs.append(builds.release())
     if "configure/clang" in needed:
@@ -302,10 +335,23 @@ def jobs_of(tests: list[Test]) -> list[Job]:
     return jobs
 
 
-def set_expected_times(jobs: list[Job]) -> None:
-    lines = (TREE / "tests/runner/times").read_text().splitlines()
-    rows = [line.split() for line in lines if not line.startswith("#")]
-    seconds = {name: float(elapsed) for elapsed, _, name in rows}
-    for job in jobs:
-        name = job.name.removeprefix(SANITIZED)
-        job.expected_s = seconds.get(name, 300 if name.startswith("long/") else 30)
+def jobs_of(tests: list[Test]) -> list[Job]:
+    """For a short run, in which tests run beside the builds of other tests."""
+    return [test.job for test in tests] + builds_of(tests)
+
+
+def phases_of(tests: list[Test]) -> list[list[Job]]:
+    """For a long run: downloads, builds and tests. A missing download then shows at once."""
+    needs = sorted({need for test in tests for need in test.needs})
+    # After a failed build, a test might run the program of an earlier commit.
+    programs = [replace(job, is_partial=False) for job in builds_of(tests)]
+    jobs = []
+    for test in tests:
+        inputs = [builds.shared_input("build", need).name for need in test.needs]
+        jobs.append(replace(test.job, after=test.job.after + inputs))
+    return [
+        [builds.shared_input("download", need) for need in needs],
+        programs,
+        [builds.shared_input("build", need) for need in needs],
+        jobs,
+    ]

@@ -29,6 +29,8 @@ class Job:
     exclusive: frozenset[str] = frozenset()  # Resources that one job at a time may use.
     limit_s: float = LIMIT_S  # Ends a job that hangs; no statement about speed.
     expected_s: float = 30
+    cores: float = 1  # That it keeps busy, on average.
+    priority: int = 0  # Higher ones start first.
     directory: Path | None = None  # Working directory, made if necessary.
     environment: dict[str, str] = field(default_factory=dict)  # Added to that of the runner.
     niceness: int = 0

@@ -4,6 +4,7 @@ import collections
 import itertools
 import re
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from tests.runner.job import Ending, Job, Kind
@@ -72,6 +73,7 @@ class Report:
         self.repeated: list[str] = []  # At the end.
         self.causes: dict[str, list[str]] = {}  # By failed job, since CI may keep only the end.
         self.endings: dict[str, Ending] = {}
+        self.on_result: Callable[[Job, set[str], Ending], None] | None = None  # With the verdicts.
 
     def log_of(self, job: Job) -> Path:
         return self.logs / (job.name.replace("/", "-") + ".log")
@@ -120,6 +122,8 @@ class Report:
             print(f"# {times}", file=file)
         self.say(f"{job.name}: {times}")
         self.endings[job.name] = ending
+        if self.on_result:
+            self.on_result(job, {verdict for verdict, _ in results}, ending)
         return ending.status == 0 and not ending.timed_out
 
     def finish(self) -> int:

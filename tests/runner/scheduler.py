@@ -8,13 +8,13 @@ import time
 from dataclasses import dataclass
 
 from tests.runner import process
-from tests.runner.job import Ending, Job, Pool
+from tests.runner.job import Ending, Job, Kind, Pool
 from tests.runner.report import Report
 
 
 def by_urgency(jobs: list[Job]) -> list[Job]:
-    """Longest first. To a job's time counts that of the jobs which must follow it: those that need
-    it, and those that use the same resource."""
+    """By priority, then longest first. To a job's time counts that of the jobs which must follow it:
+    those that need it, and those that use the same resource."""
 
     @functools.cache
     def span(index: int) -> float:
@@ -23,7 +23,7 @@ def by_urgency(jobs: list[Job]) -> list[Job]:
         later = [span(i) for i, j in enumerate(jobs) if job.name in j.after]
         return job.expected_s + rivals + max(later, default=0)
 
-    return [jobs[i] for i in sorted(range(len(jobs)), key=lambda i: -span(i))]
+    return [jobs[i] for i in sorted(range(len(jobs)), key=lambda i: (-jobs[i].priority, -span(i)))]
 
 
 def fits(job: Job, running: list[Job], places: dict[Pool, int]) -> bool:
@@ -32,6 +32,10 @@ def fits(job: Job, running: list[Job], places: dict[Pool, int]) -> bool:
     if any(j.exclusive & job.exclusive for j in running):
         return False
     return sum(j.pool is job.pool for j in running) < places[job.pool]
+
+
+def lacks_cores(job: Job, running: list[Job], cores: float) -> bool:
+    return bool(running) and job.cores + sum(j.cores for j in running) > cores
 
 
 @dataclass
@@ -49,12 +53,15 @@ class Interrupted(Exception):
 class Scheduler:
     def __init__(
         self, report: Report, places: dict[Pool, int], total_s: float = math.inf,
-        grace_s: float = 60,
+        grace_s: float = 60, cores: float = math.inf,
     ) -> None:
         self.report = report
         self.places = places
         self.deadline = time.monotonic() + total_s
         self.grace_s = grace_s
+        self.cores = cores
+        self.planned_end = math.inf  # A test that would end later is left out, which is no failure.
+        self.reserved = math.inf  # From this time on, the cores are kept for a more urgent job.
         self.runs: dict[int, Run] = {}  # By process id.
         self.usable: dict[str, bool] = {}  # Of ended jobs: whether those that need them can run.
 
@@ -64,6 +71,7 @@ class Scheduler:
         try:
             while waiting or self.runs:
                 count = len(waiting)
+                self.reserved = math.inf
                 waiting = [job for job in waiting if not self.take(job)]
                 if self.runs:
                     self.wait()
@@ -85,12 +93,24 @@ class Scheduler:
             self.report.fail(f"{job.name}: not run, {why}")
             self.usable[job.name] = False
             return True
-        if not fits(job, [run.job for run in self.runs.values()], self.places):
+        if job.kind is Kind.TEST and now + job.expected_s > self.planned_end:
+            return True
+        if not self.admits(job, now):
             return False
         self.report.started(job)
         pid = process.start(job, self.report.log_of(job), self.grace_s)
         self.runs[pid] = Run(job, now, min(now + job.limit_s, self.deadline))
         return True
+
+    def admits(self, job: Job, now: float) -> bool:
+        """Smaller jobs may pass one that waits for cores only if they do not delay it."""
+        running = [run.job for run in self.runs.values()]
+        if any(j.exclusive & job.exclusive for j in running):
+            return False
+        if lacks_cores(job, running, self.cores):
+            self.reserved = max(run.begin + run.job.expected_s for run in self.runs.values())
+            return False
+        return now + job.expected_s <= self.reserved and fits(job, running, self.places)
 
     def wait(self) -> None:
         received = signal.sigtimedwait(process.SIGNALS, 0.5)
