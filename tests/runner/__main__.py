@@ -136,7 +136,7 @@ def run(options: argparse.Namespace, report: Report) -> int:
     places = {Pool.WAITING: options.scripts, Pool.COMPUTING: CORES}
     scheduler = Scheduler(report, places, cores=CORES) if long else Scheduler(report, places, TOTAL_S)
     if options.qualify and not options.list:
-        report.say(f"the candidate is {qualify_io.candidate_of(TREE)}")
+        qualify_io.check_conditions(TREE)
     with contextlib.redirect_stdout(sys.stderr if options.list else sys.stdout):
         scheduler.run(builds.preparation(package_options(options, long)))
     if report.counts["FAIL"]:
@@ -172,7 +172,7 @@ def main() -> int:
         except selection.NoMatch as error:
             print(f"runtests: no test matches '{error}'; --list shows the names", file=sys.stderr)
             return 2
-        except (qualify_io.NoCommit, results.Damaged) as error:
+        except (qualify_io.Unfit, results.Damaged, OSError) as error:
             print(f"runtests: {error}", file=sys.stderr)
             return 2
         except (Interrupted, KeyboardInterrupt):

@@ -22,7 +22,7 @@ SCRIPT_LIMIT_S = 600
 SCRIPT_CORES = 0.35  # Until it is measured.
 SEARCH_S = 600
 # Fuzz drivers for what arrives without credentials, and for the content of images.
-EXPOSED_DRIVERS = "agent api dns edge image jwt layer login net request wire".split()
+EXPOSED_DRIVERS = "agent api dns edge image jwt layer login request wire".split()
 EXPOSED_SEARCH_S = 3600
 BASIC_SCRIPTS = re.findall(r"^[^#\n]+$", (TREE / "tests/runner/basic-scripts").read_text(), re.M)
 # Of one unit test. At its low priority it may get less than a twentieth of a core while builds and

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """./runtests --qualify: runs the tests that lack a result for this commit, and records each."""
 import math
+import os
 import shutil
 import subprocess
 import time
@@ -12,10 +13,14 @@ from tests.runner.results import Outcome, Row
 from tests.runner.scheduler import Scheduler
 
 COMMIT_DIGITS = 10
+FAILED_LOGS = "build/failed-logs"  # Any other run empties build/test-logs.
+# With these variables, scripts test less, or other programs than those of the commit.
+NARROWING = """BACK_END CASES CHANGES CLIENTS DURATION EXPECTS_CRASHES FAULTS FENCING_SEEDS ITEMS LIFETIMES MODE
+OCI_RUNTIME ODDITIES ONLY RELEASE REPLICATED_SEEDS SANITIZED SEED STORIES STRIDE WHAT WRITES""".split()
 
 
-class NoCommit(Exception):
-    """The files are not those of the commit that the table would name."""
+class Unfit(Exception):
+    """Results would not be those of the commit that the table names."""
 
 
 def git_lines(tree: Path, *arguments: str) -> list[str]:
@@ -23,7 +28,7 @@ def git_lines(tree: Path, *arguments: str) -> list[str]:
     command = ["git", "--no-optional-locks", "-C", str(tree), *arguments, "--", ".", f":!{results.PATH}"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        raise NoCommit(f"--qualify needs a clone: {done.stderr.strip()}")
+        raise Unfit(f"--qualify needs a clone: {done.stderr.strip()}")
     return done.stdout.splitlines()
 
 
@@ -33,8 +38,16 @@ def history_of(tree: Path) -> list[str]:
 
 def candidate_of(tree: Path) -> str:
     if changes := git_lines(tree, "status", "--porcelain", "--untracked-files=normal"):
-        raise NoCommit(f"--qualify tests a commit, but {changes[0][3:]} is not committed")
+        raise Unfit(f"--qualify tests a commit, but {changes[0][3:]} is not committed")
     return git_lines(tree, "rev-list", "--max-count=1", "HEAD")[0][:COMMIT_DIGITS]
+
+
+def check_conditions(tree: Path) -> None:
+    candidate_of(tree)
+    if git_lines(tree, "rev-parse", "--is-shallow-repository")[0] == "true":
+        raise Unfit("--qualify needs the earlier commits: run git fetch --unshallow")
+    if names := [name for name in NARROWING if name in os.environ]:
+        raise Unfit(f"--qualify runs the tests unchanged: unset {' '.join(names)}")
 
 
 class Qualification:
@@ -62,29 +75,40 @@ class Qualification:
     def record(self, job: Job, verdicts: set[str], ending: Ending) -> None:
         if job.name not in self.table:
             return
-        if candidate_of(self.tree) != self.candidate:
-            raise NoCommit(f"the tree has left commit {self.candidate} during the run")
+        # A failure counts in any case, since the failing test itself may have left a file.
+        if "FAIL" not in verdicts and candidate_of(self.tree) != self.candidate:
+            raise Unfit(f"the tree has left commit {self.candidate} during the run")
         row = results.after_run(self.table[job.name], self.candidate, verdicts, ending)
         self.table[job.name] = row
         results.write(self.tree / results.PATH, self.table)
-        if "FAIL" in verdicts:  # The next attempt replaces the log that explains a flaky test.
+        if "FAIL" in verdicts:
             log = self.scheduler.report.log_of(job)
-            shutil.copy(log, log.with_suffix(f".failed-{row.attempts}.log"))
+            (self.tree / FAILED_LOGS).mkdir(parents=True, exist_ok=True)
+            shutil.copy(log, self.tree / FAILED_LOGS / f"{log.stem}-{row.commit}-{row.attempts}.log")
+
+    def run_round(self, tests: list[catalog.Test], seconds: float) -> float:
+        """Returns the seconds that are left. Builds do not count, or long tests would never get a turn."""
+        if seconds < math.inf:
+            for test in tests:
+                test.job.priority = self.age_of(test)
+        *preparations, jobs = catalog.phases_of(tests)
+        for steps in preparations:
+            self.scheduler.run(steps)
+        self.scheduler.planned_end = time.monotonic() + seconds
+        self.scheduler.run(jobs)
+        return self.scheduler.planned_end - time.monotonic()
 
     def run(self, tests: list[catalog.Test], seconds: float) -> int:
         """Gives each due test one attempt, as far as the time allows. Returns the exit status."""
         report = self.scheduler.report
         report.on_result = self.record
-        self.scheduler.planned_end = report.begin + seconds
         waiting = self.due(tests)
+        if too_long := sum(test.job.expected_s >= seconds for test in waiting):
+            report.say(f"{too_long} due tests need more minutes")
         # In rounds, so that nothing is built for tests that get no turn.
-        while chosen := self.within(waiting, self.scheduler.planned_end - time.monotonic()):
+        while chosen := self.within(waiting, seconds):
             waiting = [test for test in waiting if test not in chosen]
-            if seconds < math.inf:
-                for test in chosen:
-                    test.job.priority = self.age_of(test)
-            for jobs in catalog.phases_of(chosen):
-                self.scheduler.run(jobs)
+            seconds = self.run_round(chosen, seconds)
         if report.tests or report.counts["FAIL"]:
             report.finish()
         results.write(self.tree / results.PATH, self.table)

@@ -14,10 +14,10 @@ def is_due(row: Row, candidate: str) -> bool:
 
 
 def age(row: Row, history: list[str]) -> int:
-    """In commits. A test without a pass is older than all, unless the candidate has had an attempt."""
+    """In commits. A fault or a missing result is older than all, unless the candidate has had an attempt."""
     if row.commit == history[0]:
         return 0
-    if row.outcome is Outcome.PASS and row.commit in history:
+    if row.outcome in (Outcome.PASS, Outcome.SKIP) and row.commit in history:
         return history.index(row.commit)
     return len(history)
 
@@ -30,7 +30,7 @@ def within(jobs: list[Job], seconds: float, cores: int) -> list[Job]:
     for job in jobs:
         start = max((booked[resource] for resource in job.exclusive), default=0)
         cost = job.expected_s * job.cores
-        if start + job.expected_s > seconds or core_seconds + cost > seconds * cores:
+        if start + job.expected_s >= seconds or core_seconds + cost > seconds * cores:
             continue
         chosen.append(job)
         core_seconds += cost

@@ -126,6 +126,12 @@ class Report:
             self.on_result(job, {verdict for verdict, _ in results}, ending)
         return ending.status == 0 and not ending.timed_out
 
+    def interrupted(self, job: Job, seconds: float) -> None:
+        """Called before the job gets its signal. A check that has failed by now still counts."""
+        verdicts = {verdict for verdict, _ in printed_results(job, self.lines_of(job))}
+        if self.on_result and "FAIL" in verdicts:
+            self.on_result(job, verdicts, Ending(1, False, seconds, 0))
+
     def finish(self) -> int:
         """Prints the summary and returns the exit status."""
         if not self.tests and not self.counts["FAIL"]:

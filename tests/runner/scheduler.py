@@ -114,9 +114,11 @@ class Scheduler:
 
     def wait(self) -> None:
         received = signal.sigtimedwait(process.SIGNALS, 0.5)
-        if received and received.si_signo in process.STOP_SIGNALS:
-            raise Interrupted()
         now = time.monotonic()
+        if received and received.si_signo in process.STOP_SIGNALS:
+            for run in self.runs.values():
+                self.report.interrupted(run.job, now - run.begin)
+            raise Interrupted()
         for pid, run in list(self.runs.items()):
             ended, status, usage = os.wait4(pid, os.WNOHANG)
             if ended:
