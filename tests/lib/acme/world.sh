@@ -14,6 +14,7 @@ SERVERS=(ca.test busy.test ns.test api.cloudflare.com api.hetzner.cloud route53.
 world_up() { # MASTERS [NODES]
 	local n
 
+	prepare_host # doctor must find nothing, however full the disk of this machine is.
 	gateway_cluster_up "$1" "${2:-1}"
 	OUTSIDE=(nsenter "--net=/run/netns/$TAG-backends")
 	ip -n "$TAG-backends" link set lo up
