@@ -45,4 +45,4 @@ dist-hook:
 	@if test -e $(srcdir)/commit; then cp -p $(srcdir)/commit $(distdir)/commit; else GIT_OPTIONAL_LOCKS=0 git -C $(srcdir) describe --always --dirty --abbrev=12 --exclude='*' >$(distdir)/commit && \
 		touch -d @`git -C $(srcdir) log -1 --format=%ct` $(distdir)/commit; fi
 	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters tests/runner \
-		tests/consistency tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x
+		tests/consistency tests/inputs tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x

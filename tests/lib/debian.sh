@@ -2,37 +2,29 @@
 # For scripts of tests/e2e/long: new root directories of Debian, with the kernel and the package sources of this machine.
 #
 #   . "$(dirname "$0")/../../lib/debian.sh"
-#   debian_unpack SUITE ROOT        a minimal Debian. Its archive in build/debian is made at the first use and kept for a week
+#   debian_unpack SUITE ROOT        a minimal Debian, or with SUITE,PACKAGE... a larger one: see tests/inputs/debian
+#   debian_add ROOT PACKAGE...      downloads and installs them, and starts none of their services
 #   debian_install ROOT PACKAGE     installs the package of Tripod with what it recommends
 #   debian_run ROOT COMMANDS        runs shell commands there, without access to files outside
 #   debian_end                      ends what debian_run has started; to be called by the trap EXIT
-debian_archives=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)/build/debian
+. "$tree/tests/lib/inputs.sh"
+debian_archives=$tree/build/debian
 debian_running=
 
 debian_site() {
 	# shellcheck disable=SC2016 # A field of apt.
 	apt-get indextargets --format '$(SITE)' 'Created-By: Packages' 'Origin: Debian' 'Label: Debian' 'Component: main' | head -n 1
 }
-debian_bootstrap() { # SUITE ROOT
-	debootstrap --variant=minbase --include=ca-certificates "$1" "$2" "$(debian_site)" || return
-	# Uses the mirror or proxy in the apt configuration of this machine.
-	apt-config dump | grep '^Acquire::' >"$2/etc/apt/apt.conf.d/00-machine"
-	# The directory is removed soon: packages need not reach the disk.
-	echo force-unsafe-io >"$2/etc/dpkg/dpkg.cfg.d/00-machine"
-	mkdir "$2/old"
+debian_unpack() {
+	need_input debian "$1" && mkdir -p "$2" && tar -C "$2" -xpf "$debian_archives/$1.tar" && cp /etc/resolv.conf "$2/etc/resolv.conf"
 }
-debian_unpack() (
-	archive=$debian_archives/$1.tar
-	mkdir -p "$debian_archives" "$2"
-	exec 9>"$archive.lock"
-	flock 9
-	if [ -n "$(find "$archive" -mtime -7 2>/dev/null)" ]; then
-		tar -C "$2" -xpf "$archive"
-	else
-		debian_bootstrap "$1" "$2" && tar -C "$2" -cf "$archive.new" . && mv "$archive.new" "$archive"
-	fi && cp /etc/resolv.conf "$2/etc/resolv.conf" &&
-		chmod 755 "$2" # The archive has the mode of its first root, perhaps that of mktemp; D-Bus does not run as root.
-)
+debian_apt() { # ROOT ARGUMENT...
+	chroot "$1" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends "${@:2}"
+}
+debian_add() {
+	printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$1/usr/sbin/policy-rc.d" &&
+		debian_apt "$1" update && debian_apt "$1" install "${@:2}" && debian_apt "$1" clean
+}
 
 # Other packages recommend hundreds of megabytes, such as criu with Python.
 debian_install() {

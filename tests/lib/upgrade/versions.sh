@@ -1,21 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # After cluster.sh, for clusters that run the programs of an earlier commit beside today's.
+. "$tree/tests/lib/inputs.sh"
 
-build_commit() { # COMMIT PROGRAM...
-	local source=$tree/build/$1
-
-	[ ! -e "$source/built" ] || return 0
-	rm -rf "$source" && mkdir -p "$old" && git -C "$tree" archive "$1" | tar x -C "$source" &&
-		(cd "$source" && autoreconf -i && cd "$old" && ../../configure CC="$(command -v ccache) gcc" CFLAGS='-O2 -g' && make -j2 "${@:2}") &&
-		touch "$source/built"
-}
-# use_old_commit COMMIT PROGRAM...: builds them once, in build/COMMIT. Sets the directories `old` and `new`.
+# use_old_commit COMMIT: sets the directories `old` and `new`. For scripts with "# needs: commit=COMMIT".
 use_old_commit() {
-	old=$(readlink -m "$tree/build/$1/build/release")
+	# shellcheck disable=SC2034 # For the script.
+	old=$(readlink -m "$TOOLS/../commits/$1")
 	# shellcheck disable=SC2034 # For the script.
 	new=$(readlink -f "$BUILD")
 	git -C "$tree" cat-file -e "$1^{commit}" 2>/dev/null || { echo "SKIP upgrade_from_$1: this source tree has no history"; exit 77; }
-	check old_program.is_built build_commit "$@" || exit 1
+	check old_program.is_built need_input commit "$1" || exit 1
 }
 # $DIR/restart PROGRAMS NAME master|agent: what the service manager of a machine does after the program was replaced.
 write_restart_script() {
