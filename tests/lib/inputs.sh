@@ -24,6 +24,15 @@ input_main() { # download|build [ARGUMENT]
 input_key() {
 	sha256sum | cut -c -16
 }
+# Prints a key for the commit and for all changes since. Without git there is a new key each time.
+input_source_key() (
+	export GIT_OPTIONAL_LOCKS=0
+	cd "$tree" || exit
+	{
+		git rev-parse HEAD && git diff --binary HEAD || cat /proc/sys/kernel/random/uuid
+		git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum
+	} | input_key
+)
 # input_make PATH KEY COMMAND...: makes the file or directory PATH, unless it has been made with this key.
 # The command gets the path to create as its last argument, and the empty directory $scratch.
 input_make() (

@@ -1,6 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 # For the tests of install.sh and of release archives.
+. "$tree/tests/lib/inputs.sh"
 
+# use_release ARCHITECTURE: sets `files` to the directory with the files of the release, which no script may change.
+# For scripts with "# needs: release=ARCHITECTURE".
+use_release() {
+	# shellcheck disable=SC2034 # For the script.
+	files=$(realpath -m "${RELEASE:-$tree/build/inputs/release-$1}")
+	need_input release "$1"
+}
+# release_next_package DEB NEW-DEB: the same package as a later version.
+release_next_package() {
+	dpkg-deb -R "$1" "$2.d" && sed -i 's/^Version: .*/&.1/' "$2.d/DEBIAN/control" &&
+		dpkg-deb --root-owner-group -Znone -b "$2.d" "$2" && rm -r "$2.d"
+}
 # busybox_root ROOT [BUSYBOX]: a root directory with a static BusyBox and no library.
 busybox_root() {
 	local name
