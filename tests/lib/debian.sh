@@ -4,11 +4,13 @@
 #   . "$(dirname "$0")/../../lib/debian.sh"
 #   debian_unpack SUITE ROOT        a minimal Debian, or with SUITE,PACKAGE... a larger one: see tests/inputs/debian
 #   debian_add ROOT PACKAGE...      downloads and installs them, and starts none of their services
-#   debian_install ROOT PACKAGE     installs the package of Tripod with what it recommends
+#   debian_install ROOT [DEB]       installs Tripod's package and what it recommends, in a root of SUITE,cached
 #   debian_run ROOT COMMANDS        runs shell commands there, without access to files outside
 #   debian_end                      ends what debian_run has started; to be called by the trap EXIT
 . "$tree/tests/lib/inputs.sh"
 debian_archives=$tree/build/debian
+# Other packages recommend hundreds of megabytes, such as criu with Python.
+debian_recommended=(haproxy busybox-static systemd dbus)
 debian_running=
 
 debian_site() {
@@ -25,15 +27,14 @@ debian_add() {
 	printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$1/usr/sbin/policy-rc.d" &&
 		debian_apt "$1" update && debian_apt "$1" install "${@:2}" && debian_apt "$1" clean
 }
-
-# Other packages recommend hundreds of megabytes, such as criu with Python.
 debian_install() {
-	chroot "$1" apt-get -q update && chroot "$1" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "$2" \
-		haproxy busybox-static systemd dbus
+	unshare --net chroot "$1" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "${@:2}" "${debian_recommended[@]}"
 }
 
+# Test clusters there choose their addresses in this machine's network, so they need its lock.
 debian_inside='
 mount --bind "$0" "$0" && cd "$0" && mount -t proc proc proc && mount --rbind /sys sys && mount --rbind /dev dev &&
+	touch {/,}run/tripod-up.lock && mount --bind {/,}run/tripod-up.lock &&
 	pivot_root . old && cd / && umount -l /old || exit 1
 eval "$1"'
 debian_run() {

@@ -5,9 +5,20 @@
 # use_release ARCHITECTURE: sets `files` to the directory with the files of the release, which no script may change.
 # For scripts with "# needs: release=ARCHITECTURE".
 use_release() {
-	# shellcheck disable=SC2034 # For the script.
 	files=$(realpath -m "${RELEASE:-$tree/build/inputs/release-$1}")
 	need_input release "$1"
+}
+# release_needs_commit NAME: ends a script that compares a clone with the release, if this tree has changes.
+release_needs_commit() {
+	git -C "$tree" diff --quiet HEAD || { echo "SKIP $1: commit the changes of this tree first"; exit 77; }
+}
+# release_has FILE...: the release has identical files.
+release_has() {
+	local file
+
+	for file; do
+		cmp "$file" "$files/${file##*/}" || return
+	done
 }
 # release_next_package DEB NEW-DEB: the same package as a later version.
 release_next_package() {

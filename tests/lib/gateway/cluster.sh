@@ -107,10 +107,8 @@ haproxies() { # NODE
 
 # use_haproxy SUITE: the agents of the next cluster run the HAProxy of that release of Debian.
 use_haproxy() {
-	local tools=${TOOLS%/bin}
-
-	[ -x "$tools/haproxy-$1/haproxy" ] || "$tree/dist/packages" --haproxy "$1" --tools "$tools" >&2 || exit 1
-	PATH=$tools/haproxy-$1:$PATH
+	"$tree/tests/inputs/haproxy" download "$1" >&2 || exit 1
+	PATH=${TOOLS%/bin}/haproxy-$1:$PATH
 }
 # far_up MILLISECONDS: makes a client on the nodes' link with this round trip. `far COMMAND...` runs there.
 far_up() {

@@ -9,10 +9,6 @@ tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 . "$tree/tests/lib/debian.sh"
 . "$tree/tests/lib/release.sh"
 . "$tree/tests/lib/systemd.sh"
-. "$tree/dist/dependencies"
-. /etc/os-release
-BUILD=${BUILD:-$tree/build/release}
-TOOLS=${TOOLS:-$tree/build/tools/bin}
 work=$(mktemp -d /tmp/tripod-upgrade.XXXXXX)
 network=tripod-upgrade-$$
 architecture=$(dpkg --print-architecture)
@@ -61,21 +57,16 @@ replace_program() { # COMMAND
 
 # ---- machines: number N has the name mN and the address 10.0.0.N ----
 
-make_root() { # [PACKAGE...]
-	local root=$work/root packages kept
+# For scripts with "# needs: debian=host,depends,systemd,dbus,openrc[,PACKAGES]".
+make_root() { # [PACKAGES, between commas]
+	local root=$work/root
 
-	packages=("${run_depends[@]%% *}" libarchive13 libcurl4 libisal2 systemd dbus openrc "$@")
-	kept=$BUILD/upgrade-root-$(echo "$VERSION_CODENAME ${packages[*]}" | cksum | cut -d ' ' -f 1).tar
-	[ ! -e "$kept" ] || { mkdir "$root" && tar -C "$root" -xpf "$kept"; return; }
-	debian_unpack "$VERSION_CODENAME" "$root" && printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d" &&
-		chroot "$root" apt-get -q update &&
-		chroot "$root" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "${packages[@]}" || return
+	debian_unpack "host,depends,systemd,dbus,openrc${1:+,$1}" "$root" || return
 	# Without Debian's services, which would configure the kernel of this machine.
 	rm -rf "$root"/etc/{runlevels/*,init.d}/* "$root"/var/{cache,lib}/apt
 	ln -s /dev/null "$root/etc/systemd/system/systemd-sysctl.service"
 	ln -s /dev/null "$root/etc/systemd/system/systemd-binfmt.service"
 	echo 'nameserver 10.0.0.254' >"$root/etc/resolv.conf"
-	tar -C "$root" -cf "$kept.new" . && mv "$kept.new" "$kept"
 }
 add_libraries() {
 	ldd "$BUILD/tripod" | awk '$2 == "=>" { print $3 }' | xargs cp -L -t "$work/root/usr/local/lib" && ldconfig -r "$work/root"
