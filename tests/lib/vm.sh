@@ -3,18 +3,17 @@
 # QEMU runs in a network namespace of its own, so that the machine can reach nothing outside. in_vm_namespace COMMAND runs a client there.
 #
 #   . "$(dirname "$0")/../../lib/vm.sh"
-#   vm_unpack ROOT PACKAGE...    a root directory with kernel, udev, what Tripod needs, and these packages. Kept for a week in build/debian
+#   vm_unpack ROOT WORD...       a root directory of vm_suite, for scripts with "# needs: machine=SUITE,WORD..."
 #   vm_add_tripod ROOT           the programs of BUILD, with their libraries
 #   vm_boot ROOT [PARAMETER...]  boots from ROOT.img, which is made at the first call. The machine is 10.0.2.15; its port 6443 is vm_api
 #   vm_run COMMANDS              runs shell commands there
 #   vm_end                       cuts the power; to be called by the trap EXIT
 . "$tree/tests/lib/debian.sh"
-. "$tree/dist/dependencies"
 vm_namespace=tripod-vm-$$
 vm_api=https://127.0.0.1:6443
 vm_suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 vm_pid=
-vm_parameters='root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 mitigations=off tsc=reliable clocksource=tsc'
+vm_parameters='rw console=ttyS0 quiet net.ifnames=0 mitigations=off tsc=reliable clocksource=tsc'
 # Without the processor's support, /dev/kvm may open and then fail at the guest's first unusual instruction.
 if grep -qwE 'vmx|svm' /proc/cpuinfo; then
 	vm_processor=(-accel kvm -accel tcg -cpu 'max,-avx,-avx2')
@@ -23,52 +22,40 @@ else
 	vm_processor=(-accel tcg -cpu 'qemu64,+rdrand')
 	# Translated code is kept by virtual address. With random addresses each new process would have its libraries translated again.
 	vm_parameters+=' norandmaps init_on_alloc=0 cryptomgr.notests'
+	vm_parameters+=' rodata=off nowatchdog randomize_kstack_offset=off hardened_usercopy=off transparent_hugepage=madvise'
 fi
 
-vm_install() { # ROOT PACKAGE...
-	local root=$1
-
-	shift
-	debian_unpack "$vm_suite" "$root" || return
-	printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d" && chmod +x "$root/usr/sbin/policy-rc.d"
-	# Only the modules for the root disk: all of them would take long to pack and to load.
-	mkdir -p "$root/etc/initramfs-tools/conf.d" && printf 'MODULES=list\nCOMPRESS=gzip\n' >"$root/etc/initramfs-tools/conf.d/vm"
-	chroot "$root" apt-get -q update &&
-		chroot "$root" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install udev initramfs-tools busybox-static \
-			"${run_depends[@]%% *}" || return
-	printf '%s\n' virtio_pci virtio_blk ext4 crc32c_generic >>"$root/etc/initramfs-tools/modules"
-	chroot "$root" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install linux-image-amd64 &&
-		chroot "$root" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "$@" && chroot "$root" apt-get clean
-}
 vm_unpack() {
-	local root=$1 archive
+	local name
 
-	archive=$debian_archives/vm-$(printf '%s\n' "$vm_suite" "${@:2}" | cksum | cut -d ' ' -f 1).tar
-	if [ -n "$(find "$archive" -mtime -7 2>/dev/null)" ]; then
-		mkdir -p "$root" && tar -C "$root" -xpf "$archive"
-	else
-		vm_install "$@" && tar -C "$root" -cf "$archive.new" . && mv "$archive.new" "$archive"
-	fi
+	name=$(IFS=, && echo "$vm_suite,${*:2}")
+	need_input machine "$name" && mkdir -p "$1" && tar -C "$1" -xpf "$debian_archives/machine-$name.tar"
 }
-vm_add_tripod() { # ROOT
-	local library
+vm_add_libraries() { # ROOT PROGRAM
+	local library loaded_later=(/usr/lib/*/libarchive.so.13 /usr/lib/*/libcurl.so.4)
 
-	install -s "$BUILD/tripod" "$BUILD/tripod-pause" "$BUILD/tripod-fence" "$1/usr/bin/" || return
-	for library in $(ldd "$BUILD/tripod" /usr/lib/*/libarchive.so.13 /usr/lib/*/libcurl.so.4 | awk '$2 == "=>" { print $3 }') \
-		/usr/lib/*/libarchive.so.13 /usr/lib/*/libcurl.so.4; do
+	for library in $(ldd "$2" "${loaded_later[@]}" | awk '$2 == "=>" { print $3 }') "${loaded_later[@]}"; do
 		[ -e "$1$library" ] || cp "$library" "$1$library" || return
 	done
+}
+vm_add_tripod() { # ROOT
+	install -s "$BUILD"/tripod{,-pause,-fence} "$1/usr/bin/" && vm_add_libraries "$1" "$BUILD/tripod"
 }
 
 vm_write_init() { # ROOT
 	cat >"$1/vm-init" <<-'END'
 		#!/bin/bash
 		export PATH=/usr/sbin:/usr/bin HOME=/root
+		mount -t proc proc /proc
+		mount -t sysfs sysfs /sys
+		mount -t tmpfs -o mode=755 run /run
+		mkdir /dev/pts && mount -t devpts devpts /dev/pts
+		ln -s /proc/self/fd /dev/fd
+		ln -s fd/0 /dev/stdin && ln -s fd/1 /dev/stdout && ln -s fd/2 /dev/stderr
 		mount --make-rshared /
 		mount -t cgroup2 none /sys/fs/cgroup
 		hostname vm
 		/lib/systemd/systemd-udevd --daemon
-		modprobe virtio_net
 		ip link set lo up
 		ip link set eth0 up
 		ip address add 10.0.2.15/24 dev eth0
@@ -82,7 +69,7 @@ in_vm_namespace() {
 	ip netns exec "$vm_namespace" "$@"
 }
 vm_run() { # COMMANDS [ADDRESS]
-	in_vm_namespace python3 -c '
+	in_vm_namespace python3 -Sc '
 import shlex, socket, sys
 with socket.create_connection((sys.argv[2], 23), 900) as s:
     # busybox nc ignores SIGCHLD, and programs that inherit that cannot wait for their children.
@@ -101,8 +88,8 @@ vm_boot() { # ROOT PARAMETER...
 	[ -e "$root.img" ] || { vm_write_init "$root" && mke2fs -q -t ext4 -d "$root" "$root.img" 4G; } || return
 	ip netns add "$vm_namespace" && in_vm_namespace ip link set lo up || return
 	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 2G -nodefaults -display none -no-reboot \
-		-serial "file:$root.console" -kernel "$root"/boot/vmlinuz-* -initrd "$root"/boot/initrd.img-* \
-		-append "$vm_parameters panic=-1 init=/vm-init $*" \
+		-serial "file:$root.console" -kernel "$root/boot/vmlinux" -initrd "$root/boot/initrd" \
+		-append "$vm_parameters panic=-1 next=/vm-init $*" \
 		-drive "file=$root.img,format=raw,if=virtio,cache=unsafe" \
 		-nic user,model=virtio-net-pci,restrict=on,hostfwd=tcp:127.0.0.1:23-:23,hostfwd=tcp:127.0.0.1:6443-:6443 >"$root.qemu" 2>&1 &
 	vm_pid=$!

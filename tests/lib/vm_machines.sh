@@ -3,8 +3,9 @@
 # They share a bridge in a network namespace of their own, from which nothing leads outside. Machine N is "mN" at 10.0.0.1N.
 #
 #   . "$(dirname "$0")/../../lib/vm_machines.sh"
-#   machines_unpack ROOT PACKAGE...   a root directory with these further packages, which does not have Tripod yet
+#   machines_add_tripod ROOT          after vm_unpack: the programs of BUILD and their units
 #   machines_shorten_boot ROOT        for tests with many boots: no hardware but disk, network and console is set up
+#   machines_strip ROOT               the same, and only the services that a node needs; for tests that are not about the host
 #   machines_create ROOT N...         a disk for each machine, and their network
 #   machine_start N [OPTION...]       powers it on, with these further options of QEMU
 #   machine_wait N                    waits until it has an address and runs commands
@@ -20,34 +21,58 @@ machines_dhcp=
 machine_disk_size=4G
 declare -A machine_pids=() machine_addresses=()
 
-machines_unpack() {
-	vm_unpack "$1" systemd-sysv dbus apparmor ifupdown dhcpcd-base "${@:2}"
-}
-# An initial RAM disk without udev, which only mounts the root.
-write_small_initrd() { # ROOT
-	local root=$1 dir=$1.initrd version module
+machines_add_tripod() {
+	local unit
 
-	version=$(basename "$root"/usr/lib/modules/*)
-	mkdir -p "$dir"/{dev,root} && cp "$root/bin/busybox" "$dir" && echo '#!/busybox sh' >"$dir/init" && chmod +x "$dir/init" || return
-	for module in $(chroot "$root" modprobe -S "$version" --show-depends -a virtio_pci virtio_blk crc32c_generic ext4 |
-		awk '$1 == "insmod" && !seen[$2]++ { print $2 }'); do
-		xz -dcf "$root$module" >"$dir/$(basename "$module" .xz)" && echo "/busybox insmod /$(basename "$module" .xz)" >>"$dir/init"
+	vm_add_tripod "$1" || return
+	for unit in tripod-master.service tripod-agent.service; do
+		sed 's|@bindir@|/usr/bin|; /@docdir@/d' "$tree/dist/$unit.in" >"$1/usr/lib/systemd/system/$unit" || return
 	done
-	echo '/busybox mount -t devtmpfs dev /dev && /busybox mount -t ext4 /dev/vda /root && exec /busybox switch_root /root /sbin/init' >>"$dir/init"
-	(cd "$dir" && find . | ./busybox cpio -o -H newc) >"$root/boot/initrd.img-$version"
 }
 machines_shorten_boot() {
 	local root=$1 units=$1/etc/systemd/system
 
-	vm_parameters+=' lsm=landlock,yama,apparmor nokaslr'
+	vm_parameters+=' lsm=landlock,yama,apparmor'
 	printf '%s\n' noarp nodelay ipv4only >>"$root/etc/dhcpcd.conf"
 	mkdir "$units/systemd-udev-trigger.service.d" &&
-		printf '%s\n' '[Service]' ExecStart= 'ExecStart=udevadm trigger --action add -y virtio? -y vda -y ttyS0 -y lo' \
+		printf '%s\n' '[Service]' ExecStart= 'ExecStart=udevadm trigger --action add -y eth0 -y vda -y ttyS0 -y lo' \
 			>"$units/systemd-udev-trigger.service.d/few.conf" &&
 		chroot "$root" systemctl --quiet mask modprobe@{drm,efi_pstore,fuse}.service ldconfig.service lvm2-monitor.service \
 			systemd-journal-catalog-update.service getty.target systemd-{binfmt,udev-load-credentials}.service \
 			sys-kernel-{debug,tracing}.mount dev-hugepages.mount &&
-		rm -f "$root"/usr/lib/systemd/system-generators/* && write_small_initrd "$root"
+		rm -f "$root"/usr/lib/systemd/system-generators/*
+}
+# BusyBox asks for the address, once in each boot.
+write_dhcp_service() { # ROOT
+	install /dev/stdin "$1/usr/local/sbin/use-lease" <<-'END'
+		#!/bin/busybox sh
+		ip link set eth0 up
+		[ "$1" = bound ] && ip address add "$ip/$mask" dev eth0 && ip route add default via "$router" &&
+			echo "nameserver $dns" >/etc/resolv.conf
+	END
+	cat >"$1/etc/systemd/system/dhcp.service" <<-END
+		[Unit]
+		Before=network-online.target
+		[Service]
+		Type=oneshot
+		ExecStart=/bin/busybox udhcpc -f -q -A 1 -s /usr/local/sbin/use-lease
+		[Install]
+		WantedBy=multi-user.target
+	END
+	chroot "$1" systemctl --quiet enable dhcp.service
+}
+# What acts on block devices stays, since it can race with an agent.
+machines_strip() {
+	local root=$1
+	local units='dbus|logind|journald|journal-flush|udev|sysctl|static-nodes|tmpfiles-setup-dev|kernel-config|run-lock|blk-availability'
+	local rules='udev-default|dm|lvm|block|persistent-storage\.|ext4|xfs|systemd'
+
+	machines_shorten_boot "$root" || return
+	find "$root"/{etc,usr/lib}/systemd/system/*.wants -type l -regextype egrep ! -regex ".*($units)[^/]*" -delete &&
+		find "$root/usr/lib/udev/rules.d" -type f -regextype egrep ! -regex ".*-($rules)[^/]*" -delete || return
+	# Without their sandboxes, whose filters are compiled at each start.
+	sed -i -E '/^(SystemCall|Restrict|Protect|Private|MemoryDeny|LockPersonality|IPAddress|DeviceAllow|ReadWritePaths)/d' \
+		"$root"/usr/lib/systemd/system/systemd-{journald,udevd,logind}.service && write_dhcp_service "$root"
 }
 # Removes what served the installation, and what each machine gets by itself.
 seal_root() {
@@ -89,6 +114,7 @@ machines_create() {
 			in_vm_namespace ip tuntap add "tap$n" mode tap && in_vm_namespace ip link set "tap$n" master br0 up || return
 		machine_addresses[$n]=10.0.0.1$n
 	done
+	rm "$machines_root.img"
 	start_dhcp
 }
 stop_dhcp() {
@@ -110,11 +136,12 @@ machine_lease() {
 	stop_dhcp
 	start_dhcp
 }
+# A power cut only kills QEMU, so its writes need not reach this machine's disk.
 machine_start() {
 	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 1G -nodefaults -display none \
-		-serial "file:$machines_root-$1.console" -kernel "$machines_root"/boot/vmlinuz-* -initrd "$machines_root"/boot/initrd.img-* \
+		-serial "file:$machines_root-$1.console" -kernel "$machines_root/boot/vmlinux" -initrd "$machines_root/boot/initrd" \
 		-append "$vm_parameters systemd.hostname=m$1" \
-		-drive "file=$machines_root-$1.img,format=raw,if=virtio" -monitor "unix:$machines_root-$1.monitor,server,nowait" \
+		-drive "file=$machines_root-$1.img,format=raw,if=virtio,cache=unsafe" -monitor "unix:$machines_root-$1.monitor,server,nowait" \
 		-nic "tap,ifname=tap$1,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:0$1" "${@:2}" >"$machines_root-$1.qemu" 2>&1 &
 	machine_pids[$1]=$!
 }

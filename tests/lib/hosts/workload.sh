@@ -2,16 +2,19 @@
 # shellcheck shell=bash
 # For scripts of tests/e2e/long/hosts: two virtual machines, and a workload that uses each kind of traffic.
 #
-#   hosts_boot            after replicated_prepare; boots m1 and m2
-#   hosts_join OPTIONS    init on m1 with these options; m2 joins as a node
-#   hosts_deploy          the pods m1-0 and m2-0 on these nodes, with a Service for each and an Ingress
+#   hosts_prepare PACKAGE...  like replicated_prepare, but Debian's services stay
+#   hosts_boot                boots m1 and m2
+#   hosts_join OPTIONS        init on m1 with these options; m2 joins as a node
+#   hosts_deploy              the pods m1-0 and m2-0 on these nodes, with a Service for each and an Ingress
 #   check_traffic PREFIX
 # shellcheck source=tests/lib/volumes/replicated.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../volumes/replicated.sh"
 
+hosts_prepare() {
+	replicated_unpack "$@" && machines_shorten_boot "$root" && machines_add_tripod "$root"
+}
 hosts_boot() {
-	chroot "$root" systemctl --quiet disable haproxy &&
-		machines_create "$root" 1 2 && machine_start 1 && machine_start 2 && machine_wait 1 && machine_wait 2
+	chroot "$root" systemctl --quiet disable haproxy && start_machines 1 2 && machine_wait 1 && machine_wait 2
 }
 hosts_join() {
 	on 1 "tripod init --virtual-ip 10.0.0.10 $1" >"$DIR/init" || { cat "$DIR/init"; return 1; }

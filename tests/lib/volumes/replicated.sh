@@ -3,14 +3,16 @@
 # For scripts of tests/e2e/long: a cluster of three virtual machines, whose kernel can replicate volumes.
 #
 #   . "$(dirname "$0")/../../lib/volumes/replicated.sh"
-#   replicated_prepare [PACKAGE...]  the root directory $root, with Tripod and the images in $DIR/images
-#   replicated_up INIT JOIN JOIN     boots m1 to m3, and runs init and two joins with these options
-#   replicated_up_pair               boots only the master m1 and the node m2
+#   replicated_prepare [PACKAGE...]  the root directory $root, with Tripod and the images in $DIR/images.
+#                                    For scripts with "# needs: machine=trixie,volumes[,PACKAGE...]"
+#   replicated_prepare_archive FILES the same, but the install.sh of this directory installs the archive beside it
+#   replicated_up INIT JOIN [JOIN]   boots m1, m2 and perhaps m3, and runs init and the joins with these options
 #   replicated_up_nodes [N...]       boots these nodes, or m1 to m3. Their master is a process of this machine, which saves its emulation
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
+PATH=$TOOLS:$PATH
 # shellcheck source=tests/lib/check.sh
 . "$tree/tests/lib/check.sh"
 # shellcheck source=tests/lib/vm_machines.sh
@@ -40,6 +42,7 @@ replicated_end() {
 		end_processes KILL "$(cat "$DIR/master/run/master.pid")"
 	fi
 	machines_end
+	debian_end
 	rm -rf --one-file-system "${DIR:?}"
 	exit $((failed ? 1 : status))
 }
@@ -57,53 +60,75 @@ K_CONFIG=$DIR/admin.conf
 K_OPTIONS=(--cache-dir "$DIR/cache" --request-timeout 30s)
 K_WRAPPER=(in_vm_namespace)
 
-replicated_prepare() {
-	local unit
+# Any archive that is in $DIR/images by now is large, so it is unpacked without emulation.
+add_images() {
+	local agent=$root/var/lib/tripod/agent
 
-	machines_unpack "$root" fio lvm2 nfs-common restic xfsprogs "$@" && vm_add_tripod "$root" || return
-	for unit in tripod-master.service tripod-agent.service; do
-		sed 's|@bindir@|/usr/bin|; /@docdir@/d' "$tree/dist/$unit.in" >"$root/usr/lib/systemd/system/$unit"
-	done
-	machines_shorten_boot "$root" || return
-	# A client of NFS version 4 needs no daemon.
-	chroot "$root" systemctl --quiet mask rpcbind.{service,socket} nfs-client.target || return
+	mkdir -p "$agent/archives" || return
+	[ ! -d "$DIR/images" ] || "$tree/tests/lib/volumes/unpack-images" "$agent" "$DIR"/images/*.tar || return
+	install -D "$root/bin/busybox" "$DIR/box/bin/busybox" && chroot "$DIR/box" /bin/busybox --install -s /bin &&
+		"$tree/tests/lib/image.py" "$DIR/box" docker.io/library/box:1 "$agent/archives/box.tar"
+}
+replicated_unpack() { # [PACKAGE...]
+	vm_unpack "$root" volumes "$@" && add_images || return
 	rm -f "$root"/usr/lib/udev/rules.d/*-nfs.rules # They start a slow program for each new block device.
-	mkdir -p "$DIR/images" && install -D "$root/bin/busybox" "$DIR/box/bin/busybox" && chroot "$DIR/box" /bin/busybox --install -s /bin &&
-		"$tree/tests/lib/image.py" "$DIR/box" docker.io/library/box:1 "$DIR/images/box.tar" &&
-		install -D -t "$root/var/lib/tripod/agent/archives" "$DIR"/images/*.tar
+	# A client of NFS version 4 needs no daemon.
+	chroot "$root" systemctl --quiet mask rpcbind.{service,socket} nfs-client.target
 }
-replicated_up() {
-	local token
-
-	machines_create "$root" 1 2 3 && machine_start 1 && machine_start 2 && machine_start 3 && machine_wait 1 &&
-		on 1 "tripod init --virtual-ip 10.0.0.10 $1" >"$DIR/init" || { cat "$DIR/init"; return 1; }
-	token=$(sed -n '/add a master/,/^  tripod join/s/^  tripod join.*--token \([^ ]*\).*/\1/p' "$DIR/init")
-	on 1 'cat /etc/tripod/admin.conf' >"$DIR/admin.conf" &&
-		machine_wait 2 && on 2 "tripod join 10.0.0.11 --token $token $2" &&
-		machine_wait 3 && on 3 "tripod join 10.0.0.11 --token $token $3" && soon k get storageclass replicated
+replicated_prepare() {
+	replicated_unpack "$@" && machines_strip "$root" && machines_add_tripod "$root"
 }
-replicated_up_pair() {
-	local token
-
-	machines_create "$root" 1 2 && machine_start 1 && machine_start 2 && machine_wait 1 && on 1 'tripod init' >"$DIR/init" || { cat "$DIR/init"; return 1; }
-	token=$(sed -n '/add a master/,/^  tripod join/s/^  tripod join.*--token \([^ ]*\).*/\1/p' "$DIR/init")
-	on 1 'cat /etc/tripod/admin.conf' >"$DIR/admin.conf" && machine_wait 2 &&
-		on 2 "tripod join 10.0.0.11 --role node --token $token" && soon k get storageclass replicated
+replicated_prepare_archive() {
+	replicated_unpack && machines_strip "$root" && install_archive "$1"
 }
-replicated_up_nodes() {
-	local token n
+install_archive() { # FILES
+	install -D -t "$root/files" "$1"/{tripod-[0-9]*-amd64.tar.gz*,install.sh,SHA256SUMS} &&
+		debian_run "$root" '/files/install.sh /files/*.tar.gz && rm -r /files'
+}
 
-	[ $# != 0 ] || set -- 1 2 3
+# In emulation crun starts a process in a fifth of the time. Machines with Debian 12 keep runc, so that both are tested.
+set_up() { # MACHINE ARGUMENTS
+	local runtime='--runtime crun'
+
+	[[ $vm_suite != bookworm && $2 != *'--role witness'* ]] || runtime=
+	machine_wait "$1" && on "$1" "tripod $2 $runtime"
+}
+start_machines() { # MACHINE...
+	local n
+
 	machines_create "$root" "$@" || return
 	for n; do
 		machine_start "$n"
 	done
+}
+token_for() { # master|node
+	sed -n "/add a $1/,/^  tripod join/s/^  tripod join.*--token \([^ ]*\).*/\1/p" "$DIR/init"
+}
+replicated_up() {
+	local machines=(1 2 3) n
+
+	machines=("${machines[@]:0:$#}")
+	start_machines "${machines[@]}" && set_up 1 "init --virtual-ip 10.0.0.10 $1" >"$DIR/init" || { cat "$DIR/init"; return 1; }
+	on 1 'cat /etc/tripod/admin.conf' >"$DIR/admin.conf" || return
+	for n in "${machines[@]:1}"; do
+		set_up "$n" "join 10.0.0.11 --token $(token_for master) ${!n}" || return
+	done
+	soon k get storageclass replicated
+}
+replicated_up_nodes() {
+	local n joins=()
+
+	[ $# != 0 ] || set -- 1 2 3
+	start_machines "$@" || return
 	in_vm_namespace "$BUILD/tripod" init --name master --role master --address 10.0.0.1 --config-dir "$DIR/etc" --data-dir "$DIR/master" \
 		>"$DIR/init" || { cat "$DIR/init"; return 1; }
 	cp "$DIR/etc/admin.conf" "$DIR/admin.conf"
-	token=$(sed -n '/add a node/,/^  tripod join/s/^  tripod join.*--token \([^ ]*\).*/\1/p' "$DIR/init")
 	for n; do
-		machine_wait "$n" && on "$n" "tripod join 10.0.0.1 --role node --token $token" || return
+		set_up "$n" "join 10.0.0.1 --role node --token $(token_for node)" &
+		joins[n]=$!
+	done
+	for n; do
+		wait "${joins[n]}" || return
 	done
 	soon k get storageclass replicated
 }
