@@ -8,7 +8,7 @@ tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 . "$tree/tests/lib/check.sh"
 . "$tree/tests/lib/debian.sh"
 . "$tree/tests/lib/release.sh"
-. "$tree/tests/lib/systemd.sh"
+. "$tree/tests/lib/hosts/systemd.sh"
 work=$(mktemp -d /tmp/tripod-upgrade.XXXXXX)
 network=tripod-upgrade-$$
 architecture=$(dpkg --print-architecture)

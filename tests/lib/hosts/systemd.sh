@@ -2,7 +2,7 @@
 # For scripts of tests/e2e/long: starts systemd as PID 1 in a root directory, in namespaces of its own, without access to the host's network.
 # Control groups are those of this machine (version 1, 2 or both), below a group that is removed afterwards.
 #
-#   . "$(dirname "$0")/../../lib/systemd.sh"
+#   . "$(dirname "$0")/../../lib/hosts/systemd.sh"
 #   systemd_boot ROOT               returns when the system has started, except perhaps Tripod's daemons
 #   systemd_boot ROOT INIT          the same with another program as PID 1, which creates /run/booted
 #   in_system COMMAND...            runs a command there
