@@ -97,7 +97,7 @@ DAEMON_LIBS = health/libhealth.a daemon/libdaemon.a $(AGENT_LIBS) api/client/lib
 # The commit that is built. A tarball has it in a file of its top directory, which may be inside a git tree of something else.
 .PHONY: always
 daemon/commit.h: always
-	@$(MKDIR_P) daemon; commit=`cat $(srcdir)/commit 2>/dev/null || GIT_OPTIONAL_LOCKS=0 git -C $(srcdir) describe --always --dirty --abbrev=12 --exclude='*' 2>/dev/null`; \
+	@$(MKDIR_P) daemon; $(host_functions); commit=`source_commit 2>/dev/null`; \
 	echo "#define TRIPOD_COMMIT \"$${commit:+-g$$commit}\"" >$@.new; cmp -s $@.new $@ && rm $@.new || mv $@.new $@
 CLEANFILES += daemon/commit.h
 

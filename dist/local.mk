@@ -5,6 +5,8 @@ EXTRA_DIST += dist/components.py dist/repositories dist/sbom dist/security-check
 EXTRA_DIST += dist/archive dist/debian-root dist/inputs.lock dist/lib dist/lock
 EXTRA_DIST += dist/develop CONTRIBUTING.md SECURITY.md $(wildcard $(srcdir)/[a-z]*/README.md)
 
+host_functions = tree=`cd $(srcdir) && pwd -P`; . $(srcdir)/dist/lib/host.sh
+
 systemdsystemunitdir = $(prefix)/lib/systemd/system
 nodist_systemdsystemunit_DATA = dist/tripod-master.service dist/tripod-agent.service
 # [@] keeps config.status from replacing the patterns.
@@ -42,7 +44,6 @@ CLEANFILES += $(nodist_systemdsystemunit_DATA) $(man_MANS) $(completions)
 # Directories of scripts and recorded data are copied from the source tree only: EXTRA_DIST would add what was built in them.
 # The file `commit` has the time of the commit, by which packages and archives are ordered.
 dist-hook:
-	@if test -e $(srcdir)/commit; then cp -p $(srcdir)/commit $(distdir)/commit; else GIT_OPTIONAL_LOCKS=0 git -C $(srcdir) describe --always --dirty --abbrev=12 --exclude='*' >$(distdir)/commit && \
-		touch -d @`git -C $(srcdir) log -1 --format=%ct` $(distdir)/commit; fi
+	@$(host_functions); source_commit >$(distdir)/commit && touch -d @`source_time` $(distdir)/commit
 	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters tests/runner \
 		tests/consistency tests/inputs tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x

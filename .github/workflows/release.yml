@@ -18,6 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # For source_commit of dist/lib/host.sh.
           persist-credentials: false
       - run: sudo dist/archive --licences
       - uses: actions/upload-artifact@v4
@@ -35,6 +36,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # For source_commit of dist/lib/host.sh.
           persist-credentials: false
       - uses: actions/download-artifact@v5
         with:

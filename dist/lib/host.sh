@@ -56,11 +56,16 @@ find_conda_forge() {
 tree_git() {
 	GIT_OPTIONAL_LOCKS=0 git -c "safe.directory=$tree" -C "$tree" "$@"
 }
-# As in daemon/local.mk. A tarball has the file `commit`, with the time of that commit.
-source_commit() {
-	[ ! -e "$tree/commit" ] || { cat "$tree/commit"; return; }
-	changes=$(tree_git status --porcelain --untracked-files=no) && echo "$(tree_git rev-parse --short=12 HEAD)${changes:+-dirty}"
+# The results of the tests are no source: recording them must not change the files that were tested.
+source_git() {
+	tree_git "$@" -- . ':!tests/results.tsv'
 }
+# The last commit that has changed the sources. A tarball has the file `commit`, with the time of that commit.
+source_commit() (
+	[ ! -e "$tree/commit" ] || exec cat "$tree/commit"
+	hash=$(source_git rev-list -1 --abbrev-commit --abbrev=12 HEAD) && [ -n "$hash" ] &&
+		changes=$(source_git status --porcelain --untracked-files=no) && echo "$hash${changes:+-dirty}"
+)
 source_time() {
-	date -r "$tree/commit" +%s 2>/dev/null || tree_git log -1 --format=%ct
+	date -r "$tree/commit" +%s 2>/dev/null || source_git log -1 --format=%ct
 }

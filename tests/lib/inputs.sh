@@ -26,11 +26,11 @@ input_key() {
 }
 # Prints a key for the commit and for all changes since. Without git there is a new key each time.
 input_source_key() (
-	export GIT_OPTIONAL_LOCKS=0
+	. "$tree/dist/lib/host.sh"
 	cd "$tree" || exit
 	{
-		git rev-parse HEAD && git diff --binary HEAD || cat /proc/sys/kernel/random/uuid
-		git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum
+		source_commit && source_git diff --binary HEAD || cat /proc/sys/kernel/random/uuid
+		source_git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum
 	} | input_key
 )
 # input_make PATH KEY COMMAND...: makes the file or directory PATH, unless it has been made with this key.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # For the tests of install.sh and of release archives.
 . "$tree/tests/lib/inputs.sh"
+. "$tree/dist/lib/host.sh"
 
 # use_release ARCHITECTURE: sets `files` to the directory with the files of the release, which no script may change.
 # For scripts with "# needs: release=ARCHITECTURE".
@@ -10,7 +11,7 @@ use_release() {
 }
 # release_needs_commit NAME: ends a script that compares a clone with the release, if this tree has changes.
 release_needs_commit() {
-	git -C "$tree" diff --quiet HEAD || { echo "SKIP $1: commit the changes of this tree first"; exit 77; }
+	source_git diff --quiet HEAD || { echo "SKIP $1: commit the changes of this tree first"; exit 77; }
 }
 # release_has FILE...: the release has identical files.
 release_has() {
