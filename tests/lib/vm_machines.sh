@@ -42,7 +42,7 @@ machines_shorten_boot() {
 			sys-kernel-{debug,tracing}.mount dev-hugepages.mount &&
 		rm -f "$root"/usr/lib/systemd/system-generators/*
 }
-# BusyBox asks for the address, once in each boot.
+# BusyBox asks for the address, once in each boot. As with ifupdown, a shutdown takes the link down.
 write_dhcp_service() { # ROOT
 	install /dev/stdin "$1/usr/local/sbin/use-lease" <<-'END'
 		#!/bin/busybox sh
@@ -52,10 +52,12 @@ write_dhcp_service() { # ROOT
 	END
 	cat >"$1/etc/systemd/system/dhcp.service" <<-END
 		[Unit]
-		Before=network-online.target
+		Before=network.target network-online.target commands.service
 		[Service]
 		Type=oneshot
+		RemainAfterExit=yes
 		ExecStart=/bin/busybox udhcpc -f -q -A 1 -s /usr/local/sbin/use-lease
+		ExecStop=/bin/busybox ip link set eth0 down
 		[Install]
 		WantedBy=multi-user.target
 	END

@@ -23,6 +23,7 @@ if [ "$(uname -m)" != x86_64 ] || ! command -v qemu-system-x86_64 >/dev/null; th
 fi
 DIR=$(mktemp -d /tmp/tripod-replicated.XXXXXX)
 root=$DIR/root
+replicated_runtime=crun # In emulation runc takes five times as long to start a process.
 trap 'replicated_end' EXIT
 trap 'failed=1; exit' INT TERM
 
@@ -86,12 +87,11 @@ install_archive() { # FILES
 		debian_run "$root" '/files/install.sh /files/*.tar.gz && rm -r /files'
 }
 
-# In emulation crun starts a process in a fifth of the time. Machines with Debian 12 keep runc, so that both are tested.
 set_up() { # MACHINE ARGUMENTS
-	local runtime='--runtime crun'
+	local option="--runtime $replicated_runtime"
 
-	[[ $vm_suite != bookworm && $2 != *'--role witness'* ]] || runtime=
-	machine_wait "$1" && on "$1" "tripod $2 $runtime"
+	[[ $2 != *'--role witness'* ]] || option=
+	machine_wait "$1" && on "$1" "tripod $2 $option"
 }
 start_machines() { # MACHINE...
 	local n
