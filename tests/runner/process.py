@@ -4,6 +4,7 @@
 Daemons and containers leave the process group of their script. Since the supervisor is their
 subreaper, their CPU time counts for the job, and none of them outlives it.
 """
+import contextlib
 import ctypes
 import math
 import os
@@ -11,6 +12,7 @@ import signal
 import time
 import traceback
 from pathlib import Path
+from typing import NamedTuple
 
 from tests.runner.job import Job
 
@@ -80,24 +82,47 @@ def wait_for(command: int, grace_s: float) -> int:
         received = signal.sigtimedwait(SIGNALS, min(grace_s / 4, 1))
         now = time.monotonic()
         if received and received.si_signo in STOP_SIGNALS and deadline == math.inf:
-            deadline, next_interrupt = now + grace_s, now
-        if now >= next_interrupt:
+            deadline, next_interrupt = now + grace_s, now + grace_s / 4
+            for group in groups_of(command):
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(group, signal.SIGINT)
+        elif now >= next_interrupt:
             next_interrupt = now + grace_s / 4
             os.killpg(command, signal.SIGINT)
     return 128 + signal.SIGKILL
 
 
-def children() -> dict[int, str]:
-    """Names by process id."""
+class Process(NamedTuple):
+    name: str
+    parent: int
+    group: int
+    session: int
+
+
+def processes() -> dict[int, Process]:
     found = {}
     for path in Path("/proc").glob("[0-9]*"):
         try:
             head, _, fields = (path / "stat").read_text(errors="replace").rpartition(")")
         except OSError:
             continue
-        if fields and int(fields.split()[1]) == os.getpid():
-            found[int(path.name)] = head.partition("(")[2]
+        if fields:
+            found[int(path.name)] = Process(head.partition("(")[2], *map(int, fields.split()[1:4]))
     return found
+
+
+def groups_of(command: int) -> list[int]:
+    """Its own process group first. timeout(1) makes another, and bash runs no trap while it waits for that."""
+    in_session = {pid: p for pid, p in processes().items() if p.session == os.getsid(0)}
+    groups, generation = [command], {command}
+    while generation := {pid for pid, p in in_session.items() if p.parent in generation}:
+        groups += [pid for pid in generation if in_session[pid].group == pid]
+    return groups
+
+
+def children() -> dict[int, str]:
+    """Names by process id."""
+    return {pid: p.name for pid, p in processes().items() if p.parent == os.getpid()}
 
 
 def kill_children() -> None:
