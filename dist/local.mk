@@ -46,4 +46,4 @@ CLEANFILES += $(nodist_systemdsystemunit_DATA) $(man_MANS) $(completions)
 dist-hook:
 	@$(host_functions); source_commit >$(distdir)/commit && touch -d @`source_time` $(distdir)/commit
 	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters tests/runner \
-		tests/consistency tests/inputs tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x
+		tests/consistency tests/inputs tests/results.tsv tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x

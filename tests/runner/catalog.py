@@ -73,7 +73,7 @@ def declarations(script: Path) -> dict[str, str]:
     for line in script.read_text(errors="replace").split("\n"):
         if not line.startswith("#"):
             break
-        if match := re.fullmatch(r"# (exclusive|parts|quick|sanitized|time-limit): *(.+)", line):
+        if match := re.fullmatch(r"# (exclusive|lasts|parts|quick|sanitized|time-limit): *(.+)", line):
             found[match[1]] = match[2].strip()
         elif line.startswith("# needs:"):
             found["needs"] = found.get("needs", "") + line.removeprefix("# needs:")
@@ -98,6 +98,9 @@ def script_test(script: Path, top: Path, declared: dict[str, str], part: str) ->
             job.cores = min(2, CORES)
     else:
         job.environment = {"OPENSSL_CONF": str(TREE / "tests/runner/openssl.cnf")}
+    if "lasts" in declared:
+        job.expected_s = int(declared["lasts"])
+        job.limit_s += job.expected_s
     if "machine" in job.exclusive:
         job.pool, job.cores = Pool.ALONE, CORES
     if part:

@@ -4,7 +4,7 @@ import enum
 from dataclasses import dataclass, field
 from pathlib import Path
 
-LIMIT_S = 1200  # No script and no part of the long tests may ask for more.
+LIMIT_S = 1200  # No script may ask for more, unless its subject is a long time.
 
 
 class Kind(enum.Enum):
