@@ -126,6 +126,20 @@ static struct value merge_lists(struct arena *a, const struct apply_schema *p,
 	return z.out;
 }
 
+/* Counts the members that JSON always shows, which a stored object may lack. */
+static bool has_content(const struct apply_schema *p, const struct value *v)
+{
+	if (value_count(v) > 0)
+		return true;
+	if (p->form != APPLY_STRUCT || v->type != VALUE_OBJECT)
+		return false;
+	for (size_t slot = 0; slot < p->type.message->flat_count; slot++) {
+		if (apply_is_shown(p->type, type_slot(p->type, slot), NULL))
+			return true;
+	}
+	return false;
+}
+
 static struct value merge_values(struct arena *a, const struct apply_schema *p,
 				 const struct value *l, const struct value *r)
 {
@@ -135,7 +149,7 @@ static struct value merge_values(struct arena *a, const struct apply_schema *p,
 		       (p->form == APPLY_ANY && l->type == VALUE_LIST);
 
 	/* null is not an empty container: fields of other managers stay. */
-	if (r->type == VALUE_NULL && !is_leaf && value_count(l) > 0)
+	if (r->type == VALUE_NULL && !is_leaf && has_content(p, l))
 		return value_copy(a, l);
 	if (is_leaf || (value_count(l) == 0 && value_count(r) == 0))
 		return value_copy(a, r);
