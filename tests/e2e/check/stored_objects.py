@@ -79,6 +79,18 @@ def check_custom_objects():
     strict = definition.patch("?fieldValidation=Strict&dryRun=All", spec={"versions": [{**versions[0], "schema": {"openAPIV3Schema": schema}}]})
     stores("items_of_a_schema_are_not_strict", strict, "spec.versions.0.schema.openAPIV3Schema.properties.a.items", {"type": "string"})
 
+    def with_schema(**keywords):
+        root = {"openAPIV3Schema": {"type": "object", **keywords}}
+        return definition.patch("?dryRun=All", spec={"versions": [{**versions[0], "schema": root}]})
+
+    at = "spec.validation.openAPIV3Schema"
+    refuses("zero_at_the_root_of_a_schema", with_schema(maxProperties=0), at)
+    refuses("empty_reference", with_schema(properties={"a": {**FREE, "$ref": ""}}), f"{at}.properties[a].$ref")
+    refuses("empty_schema_in_a_junctor", with_schema(properties={"a": {**FREE, "not": {"additionalProperties": {}}}}),
+            f"{at}.properties[a].not.additionalProperties")
+    stores("any_default_of_an_int_or_string", with_schema(properties={"a": {**fields["port"], "default": [1]}}),
+           "spec.versions.0.schema.openAPIV3Schema.properties.a.default", [1])
+
     thing = create("stored.test/v1", "Thing", spec={"map": {"a": "b"}})
     stores("apply_keeps_a_map_that_it_empties", thing.apply(spec={"map": {}}), "spec", {"map": {}})
     stores("whole_number_is_a_multiple", thing.patch(spec={"ratio": 1.0}), "spec.ratio", 1)
@@ -116,6 +128,9 @@ def check_custom_objects():
 
 
 def check_owners():
+    devices = create("resource.k8s.io/v1", "ResourceClaim")
+    must(devices.patch("/status", status={"allocation": {}}))
+    stores("applied_null_spares_implied_members", devices.apply(below="/status", status={"allocation": None}), "status.allocation", {"devices": {}})
     config = Object("v1", "ConfigMap")
     body = {"metadata": {"name": config.name, "deletionGracePeriodSeconds": 1}, "data": {"a": "b"}}
     fields = owned(api.request("POST", f"/api/v1/{config.collection}?fieldManager=creator", body), "creator")
@@ -163,6 +178,15 @@ def check_metadata():
     event = create("v1", "Event", metadata={"finalizers": ["orphan", "a.test/b"]}, involvedObject={"namespace": "default"})
     stores("event_waits_for_no_collector", event.delete(propagationPolicy="Foreground"), "metadata.finalizers", ["a.test/b"])
 
+    event = create("events.k8s.io/v1", "Event", eventTime="2020-01-01T00:00:00.000000Z", type="Normal", action="a", reason="a",
+                   reportingController="a", reportingInstance="a")
+    refuses("empty_reference_is_a_change", event.patch(related={}), "related")
+    job = {"spec": {"template": {"spec": {**POD, "restartPolicy": "Never"}}}}
+    cron = create("batch/v1", "CronJob", spec={"schedule": "@daily", "suspend": True, "jobTemplate": job})
+    stores("status_of_a_cron_job_takes_any_finalizer", cron.patch("/status?dryRun=All", metadata={"finalizers": ["a"]}), "metadata.finalizers", ["a"])
+    template = Object("resource.k8s.io/v1", "ResourceClaimTemplate")
+    refuses("template_with_empty_finalizers", template.apply(spec={"metadata": {"finalizers": []}}), "spec.metadata.finalizers")
+
     space = create("v1", "Namespace", False)
     body = {"metadata": {"name": space.name, "labels": {"a": "b"}}, "spec": {"finalizers": ["a.test/b"]}}
     stores("finalize_keeps_labels", api.request("PUT", f"{space.path}/finalize", body), "metadata.labels.a", None)
@@ -195,12 +219,34 @@ def check_pods():
     extended = {"resourceClaimName": "a", "requestMappings": [{"containerName": "c", "resourceName": "a.test/b", "requestName": "a"}]}
     refuses("claim_for_an_unrequested_resource", pod.patch("/status", status={"extendedResourceClaimStatus": extended}),
             "status.extendedResourceClaimStatus.requestMappings[0].resourceName")
+    extended["requestMappings"] *= 2
+    refuses("repeated_mapping", pod.patch("/status", status={"extendedResourceClaimStatus": extended}),
+            "status.extendedResourceClaimStatus.requestMappings[1].requestName")
     must(pod.patch("/status", status={"conditions": [{"type": "DisruptionTarget", "status": "False"}]}))
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
     refuses("eviction_reads_its_options", api.request("POST", f"{pod.path}/eviction", {**eviction, "deleteOptions": {"propagationPolicy": "a"}}),
             "propagationPolicy")
     must(api.request("POST", f"{pod.path}/eviction", eviction))
     stores("eviction_replaces_a_false_condition", pod.get(), "status.conditions.0.status", "True")
+
+
+def check_pod_specs():
+    def affinity(**term):
+        return {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}}
+
+    pod = Object("v1", "Pod")
+    refuses("empty_claims_of_a_pod", pod.apply(spec={**POD, "resources": {"claims": []}}), "spec.resources.claims")
+    refuses("empty_groups_on_windows", pod.apply(spec={**POD, "os": {"name": "windows"}, "securityContext": {"supplementalGroups": []}}),
+            "spec.securityContext.supplementalGroups")
+    must(pod.apply(spec={**POD, "containers": [{**CONTAINER, "resources": {"requests": {"cpu": "1"}}}], "schedulingGates": [{"name": "a"}]}))
+    refuses("resize_adds_no_huge_pages", pod.patch("/resize", spec={"resources": {"limits": {"cpu": "2", "hugepages-2Mi": "2Mi"}}}), "spec")
+    refuses("empty_affinity_is_a_change", pod.patch(spec={"affinity": {}}), "spec")
+    must(pod.patch(spec={"affinity": affinity()}))
+    refuses("empty_term_cannot_grow", pod.patch(spec={"affinity": affinity(matchExpressions=[{"key": "a", "operator": "Exists"}])}),
+            "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0]")
+    claims = [{"name": "a", "resourceClaimName": "a"}]
+    mirror = {"metadata": {"annotations": {"kubernetes.io/config.mirror": "a"}}, "spec": {**POD, "nodeName": "a", "resourceClaims": claims}}
+    stores("template_is_no_static_pod", Object("v1", "PodTemplate").apply(template=mirror), "template.spec.resourceClaims", claims)
 
 
 def check_overhead():
@@ -303,6 +349,8 @@ def check_services():
     external = {"type": "ExternalName", "externalName": "a.test", "internalTrafficPolicy": "Local"}
     stores("external_name_has_no_policy", service.patch(spec=external), "spec.internalTrafficPolicy", None)
     stores("external_name_keeps_no_address", shared.patch(spec={**external, "clusterIPs": None}), "spec.clusterIP", None)
+    refuses("external_name_with_an_empty_policy", service.patch(spec={"ipFamilyPolicy": ""}), "spec.ipFamilyPolicy")
+    stores("update_ignores_generate_name", service.patch(metadata={"generateName": "a.b"}), "metadata.generateName", "a.b")
 
 
 def check_policies():
@@ -312,6 +360,10 @@ def check_policies():
             "spec.paramRef.selector.matchLabels")
     policy = {"metadata": {"name": "stored"}, "spec": {"variables": [{"name": "true", "expression": "1"}]}}
     refuses("keyword_as_a_variable", api.request("POST", f"/apis/{binding.version}/validatingadmissionpolicies", policy), "spec.variables[0].name")
+    rule = {"apiGroups": ["a.test"], "apiVersions": ["v1"], "resources": ["a"], "operations": ["CREATE"]}
+    policy["spec"] = {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": "true", "message": "a\n"}]}
+    stores("message_ends_with_a_newline", api.request("POST", f"/apis/{binding.version}/validatingadmissionpolicies?dryRun=All", policy),
+           "spec.validations.0.message", "a\n")
 
 
 def check_approvals():
@@ -334,6 +386,10 @@ def check_storage():
     source = {"apiGroup": "a.test", "kind": "A", "name": "a", "namespace": ""}
     claim = create("v1", "PersistentVolumeClaim", spec={**CLAIM, "dataSourceRef": source})
     stores("source_with_an_empty_namespace", claim.patch(metadata={"labels": {"a": "b"}}), "spec.dataSourceRef", source)
+    inline = {"accessModes": ["ReadWriteOnce"], "csi": {"driver": "a", "volumeHandle": "a"}, "volumeAttributesClassName": ""}
+    attachment = {"metadata": {"name": "stored"}, "spec": {"attacher": "a", "nodeName": "a", "source": {"inlineVolumeSpec": inline}}}
+    stores("inline_volume_has_any_class", api.request("POST", "/apis/storage.k8s.io/v1/volumeattachments?dryRun=All", attachment),
+           "spec.source.inlineVolumeSpec", inline)
     templates = [{"metadata": {"name": "a"}, "spec": {**CLAIM, "dataSourceRef": source}}]
     stores("template_with_an_empty_namespace", Object("apps/v1", "StatefulSet").apply(spec={**WORKLOAD, "replicas": 0, "volumeClaimTemplates": templates}),
            "spec.volumeClaimTemplates.0.spec.dataSourceRef", source)
@@ -348,7 +404,7 @@ def check_storage():
     check("phase_keeps_its_time", "lastPhaseTransitionTime" in status, status)
 
 
-for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_overhead, check_bindings, check_workloads, check_autoscalers,
-             check_autoscaler_versions, check_services, check_policies, check_approvals, check_storage):
+for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_pod_specs, check_overhead, check_bindings, check_workloads,
+             check_autoscalers, check_autoscaler_versions, check_services, check_policies, check_approvals, check_storage):
     part()
 sys.exit(exit_status())

@@ -18,6 +18,14 @@
 #define DEVICE "devices: {requests: [{name: r, exactly: {deviceClassName: c}}]}"
 
 static const struct strategy_case cases[] = {
+	{ "v1 PersistentVolumeClaim",
+	  "{spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1}}}, status: "
+	  "{phase: Bound, currentVolumeAttributesClassName: a}}",
+	  "{spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1}}, "
+	  "volumeAttributesClassName: ''}}",
+	  "spec.volumeAttributesClassName: Forbidden: update to empty string is forbidden when "
+	  "status.currentVolumeAttributesClassName is not nil",
+	  NULL },
 	{ "apps/v1 StatefulSet", NULL,
 	  "{spec: {serviceName: s, selector: {matchLabels: {a: b}}, volumeClaimTemplates: [" CLAIM
 	  ", " CLAIM "], " T "}}",

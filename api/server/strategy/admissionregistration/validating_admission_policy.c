@@ -14,6 +14,13 @@
 
 /* ---- policy ---- */
 
+/* A block scalar of YAML ends with a newline. */
+static bool has_inner_newline(struct bytes text)
+{
+	text = bytes_trim(text, WHITE_SPACE);
+	return text.len > 0 && memchr(text.data, '\n', text.len) != NULL;
+}
+
 static void check_validation(struct field_errors *e, const struct field_path *p,
 			     const struct value *v, struct field_errors *compiled)
 {
@@ -33,7 +40,7 @@ static void check_validation(struct field_errors *e, const struct field_path *p,
 		check_compiled(e, IN(p, "messageExpression"), compiled);
 	if (!value_empty(message) && expression_is_blank(message))
 		bad_value(e, IN(p, "message"), message, "must be non-empty if specified");
-	else if (!value_empty(message) && memchr(value_chars(message), '\n', message->len) != NULL)
+	else if (has_inner_newline(value_bytes(message)))
 		bad_value(e, IN(p, "message"), message, "must not contain line breaks");
 	if (reason != NULL && !text_in(value_bytes(reason), reasons))
 		bad_unsupported(e, IN(p, "reason"), reason, reasons);

@@ -41,6 +41,8 @@ static void check_openapi(struct field_errors *e, const struct field_path *path,
 {
 	static const char *const types[] = { "array",  "boolean", "integer", "number",
 					     "object", "string",  NULL };
+	static const char *const even_if_empty[] = { "additionalItems", "dependencies", "$ref",
+						     NULL };
 	static const char *const unsupported[] = {
 		"id",   "additionalItems", "patternProperties", "definitions", "dependencies",
 		"$ref", "$schema"
@@ -54,7 +56,8 @@ static void check_openapi(struct field_errors *e, const struct field_path *path,
 			      view->no_default[0] == '\0' ? "" : " ", view->no_default);
 	for (size_t i = 0; i < ARRAY_SIZE(unsupported); i++) {
 		if (is_set(s, unsupported[i]) &&
-		    (i == 1 || !value_empty(value_get(s, unsupported[i]))))
+		    (text_in(BYTES_STR(unsupported[i]), even_if_empty) ||
+		     !value_empty(value_get(s, unsupported[i]))))
 			bad_forbidden(e, IN(path, unsupported[i]), "%s is not supported",
 				      unsupported[i]);
 	}
@@ -340,6 +343,7 @@ static void check_defaults(struct field_errors *e, const struct field_path *path
 
 		/* The default of the root is a whole object, with kind and metadata. */
 		object.embedded = s->embedded || root;
+		object.int_or_string = false; /* Kubernetes checks that only in objects. */
 		if (!custom_is_pruned(e->arena, &object, &s->def))
 			bad_value(e, at, &s->def, "must not have unknown fields");
 		custom_check_value(&object, field_path_text(e->arena, at), &s->def, NULL, e);
@@ -441,8 +445,11 @@ static void check_root_of_status(struct field_errors *e, const struct field_path
 		return;
 	}
 	for (size_t i = 0; i < value_member_count(s); i++) {
-		if (value_empty(&value_member_at(s, i)->value) ||
-		    text_in(member_key(value_member_at(s, i)), allowed))
+		const struct value *v = &value_member_at(s, i)->value;
+		bool is_given = v->type == VALUE_LIST || v->type == VALUE_OBJECT ||
+				v->type == VALUE_INT || !value_empty(v);
+
+		if (!is_given || text_in(member_key(value_member_at(s, i)), allowed))
 			continue;
 		bad_object(e, path, K8S_APIEXTENSIONS_V1_JSON_SCHEMA_PROPS, true, s,
 			   "only [Description Type Format Title Maximum ExclusiveMaximum Minimum "

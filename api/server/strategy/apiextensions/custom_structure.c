@@ -90,7 +90,8 @@ static void check_nested(struct field_errors *e, const struct value *v, bool ski
 	for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
 		const struct value *f = value_get(v, forbidden[i].name);
 
-		if (f != NULL && (!value_empty(f) || strcmp(forbidden[i].name, "default") == 0))
+		if (f != NULL && (!value_empty(f) || f->type == VALUE_OBJECT ||
+				  strcmp(forbidden[i].name, "default") == 0))
 			bad_forbidden(e, IN(path, forbidden[i].name), "%s", forbidden[i].detail);
 	}
 	if (has_member(properties, "metadata"))

@@ -10,6 +10,7 @@
 #include "api/machinery/cron.h"
 #include "api/machinery/time_zone.h"
 #include "api/server/strategy/batch/job_rules.h"
+#include "api/server/strategy/object_meta.h"
 #include "api/server/strategy/warnings.h"
 
 static bool is_zone_name(const struct value *schedule)
@@ -133,10 +134,19 @@ static void validate_cron_job_update(const struct value *object, const struct va
 	check_spec(e, value_get(object, "spec"), value_get(old, "spec"));
 }
 
+/* Unlike for most kinds, finalizers need no domain here. */
+static void validate_cron_job_status(const struct value *object, const struct value *old,
+				     struct field_errors *e)
+{
+	validate_generic_meta_update(value_get(object, "metadata"), value_get(old, "metadata"),
+				     "metadata", e);
+}
+
 const struct strategy cron_job_strategy = {
 	.group = "batch",
 	.kind = "CronJob",
 	.validate = validate_cron_job,
 	.validate_update = validate_cron_job_update,
+	.validate_status = validate_cron_job_status,
 	.warn = warn_cron_job,
 };

@@ -176,9 +176,11 @@ static void validate_new_event_update(const struct value *object, const struct v
 	if (!value_equal(e->arena, value_get(object, "series"), value_get(old, "series")))
 		check_series(e, value_get(object, "series"));
 	for (size_t i = 0; i < ARRAY_SIZE(fixed); i++) {
-		const struct value *v = value_get(object, fixed[i].name);
+		const struct value *v = value_get(object, fixed[i].name),
+				   *before = value_get(old, fixed[i].name);
+		bool is_pointer = strcmp(fixed[i].name, "related") == 0;
 
-		if (same_value(e->arena, v, value_get(old, fixed[i].name)))
+		if (is_pointer ? value_equal(e->arena, v, before) : same_value(e->arena, v, before))
 			continue;
 		if (fixed[i].type != 0)
 			bad_object(e, ROOT(fixed[i].path), fixed[i].type, true, v, IMMUTABLE);

@@ -192,7 +192,6 @@ void check_inline_volume(struct field_errors *e, const struct field_path *p,
 		bad_forbidden(e, IN(p, "volumeMode"),
 			      "may not specify volumeMode other than Filesystem in the context of "
 			      "inline volumes");
-	check_class(e, p, spec);
 }
 
 static void validate_persistent_volume(const struct value *object, struct field_errors *e)

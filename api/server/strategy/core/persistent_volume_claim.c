@@ -141,13 +141,14 @@ static void check_attributes_class(struct field_errors *e, const struct value *o
 			   *before = value_path(old, "spec.volumeAttributesClassName");
 	const struct field_path *p = ROOT("spec.volumeAttributesClassName");
 
-	if (before == NULL || value_path(old, "status.currentVolumeAttributesClassName") == NULL)
+	if (value_equal(e->arena, class_name, before) ||
+	    value_path(old, "status.currentVolumeAttributesClassName") == NULL)
 		return;
 	if (class_name == NULL)
 		bad_forbidden(e, p,
 			      "update to nil is forbidden when "
 			      "status.currentVolumeAttributesClassName is not nil");
-	else if (value_empty(class_name) && !value_empty(before))
+	else if (value_empty(class_name))
 		bad_forbidden(e, p,
 			      "update to empty string is forbidden when "
 			      "status.currentVolumeAttributesClassName is not nil");

@@ -58,8 +58,7 @@ static void check_windows_pod(struct pod_check *c, const struct field_path *p)
 		const struct value *v = value_get(holder, fields[i].name);
 		bool plain = strcmp(fields[i].name, "hostPID") == 0 ||
 			     strcmp(fields[i].name, "hostIPC") == 0 ||
-			     strcmp(fields[i].name, "sysctls") == 0 ||
-			     strcmp(fields[i].name, "supplementalGroups") == 0;
+			     strcmp(fields[i].name, "sysctls") == 0;
 
 		if (plain ? !value_empty(v) : v != NULL)
 			bad_forbidden(c->e,

@@ -84,9 +84,7 @@ static void check_pod_level(struct field_errors *e, const struct value *spec,
 	const struct value *mine = value_get(spec, "resources"),
 			   *old = value_get(old_spec, "resources");
 
-	if (old == NULL)
-		return;
-	if (mine == NULL) {
+	if (old != NULL && mine == NULL) {
 		bad_forbidden(e, ROOT("spec.resources"), "pod-level resources cannot be removed");
 		return;
 	}

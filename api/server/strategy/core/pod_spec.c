@@ -13,7 +13,7 @@ static void check_claims(struct pod_check *c, const struct field_path *p)
 	const struct value *list = value_get(c->spec, "resourceClaims");
 
 	for (EACH(i, list)) {
-		if (is_mirror_pod(c->meta))
+		if (c->is_pod && is_mirror_pod(c->meta))
 			bad_forbidden(c->e, ROOT("[]"),
 				      "static pods do not support resource claims");
 	}
@@ -98,7 +98,7 @@ static void check_pod_resources(struct pod_check *c, const struct field_path *p)
 		bad_forbidden(c->e, p, "may not be set for a windows pod");
 		return;
 	}
-	if (value_count(value_get(own, "claims")) > 0)
+	if (value_get(own, "claims") != NULL)
 		bad_forbidden(c->e, IN(p, "claims"),
 			      "claims may not be set for Resources at pod-level");
 	check_resources(c->e, p, own, check_pod_resource_name,

@@ -168,6 +168,25 @@ static void check_mapping(struct field_errors *e, const struct field_path *p,
 		   FORMAT_DNS1123_LABEL);
 }
 
+static void check_mappings_once(struct field_errors *e, const struct field_path *p,
+				const struct value *mappings)
+{
+	struct arena *a = e->arena;
+	struct value seen = value_object();
+
+	for (EACH(i, mappings)) {
+		const struct value *one = value_at(mappings, i);
+		const char *key =
+			arena_printf(a, "%s\n%s\n%s", value_get_cstr(a, one, "containerName"),
+				     value_get_cstr(a, one, "resourceName"),
+				     value_get_cstr(a, one, "requestName"));
+
+		if (!text_once(a, &seen, BYTES_STR(key)))
+			bad_duplicate(e, IN(AT(p, i), "requestName"),
+				      text_or_empty(value_get(one, "requestName")));
+	}
+}
+
 static void check_extended_claim(struct field_errors *e, const struct value *pod)
 {
 	const struct value *claim = value_path(pod, "status.extendedResourceClaimStatus"),
@@ -180,6 +199,7 @@ static void check_extended_claim(struct field_errors *e, const struct value *pod
 	for (EACH(i, mappings))
 		check_mapping(e, AT(IN(p, "requestMappings"), i), value_at(mappings, i),
 			      value_get(pod, "spec"));
+	check_mappings_once(e, IN(p, "requestMappings"), mappings);
 	check_required_format(e, p, claim, "resourceClaimName", FORMAT_DNS1123_SUBDOMAIN);
 }
 

@@ -144,11 +144,19 @@ static void check_node_selector_changes(struct field_errors *e, const struct val
 	"spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution."               \
 	"nodeSelectorTerms"
 
+static bool is_term_empty(const struct value *term)
+{
+	return value_empty(value_get(term, "matchExpressions")) &&
+	       value_empty(value_get(term, "matchFields"));
+}
+
 /* The requirements of the old term must be a prefix of the new ones. */
 static bool is_term_extended(const struct value *term, const struct value *old)
 {
 	static const char *const lists[] = { "matchExpressions", "matchFields" };
 
+	if (is_term_empty(old)) /* It selects no node, so a requirement would widen it. */
+		return is_term_empty(term);
 	for (size_t list = 0; list < ARRAY_SIZE(lists); list++) {
 		const struct value *before = value_get(old, lists[list]),
 				   *after = value_get(term, lists[list]);
@@ -203,7 +211,7 @@ static void reset_node_affinity(struct arena *a, struct value *spec, const struc
 	const struct value *old = value_get(old_spec, "affinity");
 	struct value *affinity = value_get(spec, "affinity");
 
-	if (affinity == NULL && old == NULL)
+	if (value_get(affinity, "nodeAffinity") == NULL && value_get(old, "nodeAffinity") == NULL)
 		return;
 	if (affinity == NULL)
 		affinity = value_need_object(a, spec, "affinity");

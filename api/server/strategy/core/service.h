@@ -25,6 +25,8 @@ void service_prepare(struct arena *a, struct value *spec, const struct value *ol
  * to the families of the cluster. Can be repeated. old: NULL on creation. (service_families.c) */
 void service_complete_families(struct field_errors *e, struct value *spec, const struct value *old);
 
+/* All but the rules of ObjectMeta. */
+void check_service(struct field_errors *e, const struct value *object);
 void validate_service(const struct value *object, struct field_errors *e); /* service_rules.c */
 void validate_service_update(const struct value *object, const struct value *old,
 			     struct field_errors *e); /* service_update.c */

@@ -20,15 +20,16 @@ static void check_topology(struct field_errors *e, const struct value *object)
 
 static void check_external_name(struct field_errors *e, const struct value *spec)
 {
-	static const char *const forbidden[] = { "clusterIPs", "ipFamilies", "ipFamilyPolicy" };
+	static const char *const forbidden[] = { "clusterIPs", "ipFamilies" };
+	static const char text[] = "may not be set for ExternalName services";
 	const struct value *name = value_get(spec, "externalName");
 	struct bytes t = value_bytes(name);
 
 	for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
 		if (!value_empty(value_get(spec, forbidden[i])))
-			bad_forbidden(e, IN(ROOT("spec"), forbidden[i]),
-				      "may not be set for ExternalName services");
+			bad_forbidden(e, IN(ROOT("spec"), forbidden[i]), "%s", text);
 	}
+	check_forbidden(e, ROOT("spec"), spec, "ipFamilyPolicy", text);
 	if (t.len == 0) {
 		bad_required(e, ROOT("spec.externalName"), "");
 		return;
@@ -363,13 +364,12 @@ static void check_traffic(struct field_errors *e, const struct value *spec)
 		bad_unsupported(e, ROOT("spec.trafficDistribution"), distribution, distributions);
 }
 
-void validate_service(const struct value *object, struct field_errors *e)
+void check_service(struct field_errors *e, const struct value *object)
 {
 	static const char *const types[] = { "ClusterIP", "ExternalName", "LoadBalancer",
 					     "NodePort", NULL };
 	const struct value *spec = value_get(object, "spec"), *ports = value_get(spec, "ports");
 
-	validate_object_meta(value_get(object, "metadata"), true, name_dns_label, "metadata", e);
 	check_topology(e, object);
 	check_type_basics(e, spec);
 	for (EACH(i, ports))
@@ -382,4 +382,10 @@ void validate_service(const struct value *object, struct field_errors *e)
 	check_port_pairs(e, spec);
 	check_load_balancer(e, object, spec);
 	check_traffic(e, spec);
+}
+
+void validate_service(const struct value *object, struct field_errors *e)
+{
+	validate_object_meta(value_get(object, "metadata"), true, name_dns_label, "metadata", e);
+	check_service(e, object);
 }

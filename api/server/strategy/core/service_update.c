@@ -73,7 +73,7 @@ void validate_service_update(const struct value *object, const struct value *old
 	if (service_needs_health_check_port(spec) && service_needs_health_check_port(before) &&
 	    value_integer(port) != value_integer(value_get(before, "healthCheckNodePort")))
 		bad_forbidden(e, ROOT("spec.healthCheckNodePort"), IMMUTABLE);
-	validate_service(object, e);
+	check_service(e, object);
 }
 
 /* ---- status ---- */

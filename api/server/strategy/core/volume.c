@@ -72,6 +72,12 @@ static void check_csi(struct volume_source_check *c, const struct field_path *p,
 		check_text(c->e, IN(p, "name"), value_bytes(name), FORMAT_DNS1123_SUBDOMAIN);
 }
 
+/* As in Kubernetes, an empty list counts. A zero does not, since stored workloads may have one. */
+static bool is_meta_member_set(const struct value *v)
+{
+	return !value_empty(v) || v->type == VALUE_LIST;
+}
+
 void check_template_meta(struct field_errors *e, const struct field_path *p,
 			 const struct value *meta)
 {
@@ -82,7 +88,7 @@ void check_template_meta(struct field_errors *e, const struct field_path *p,
 						 value_member_at(meta, i)->key_len);
 
 		if (strcmp(name, "annotations") != 0 && strcmp(name, "labels") != 0 &&
-		    !value_empty(&value_member_at(meta, i)->value))
+		    is_meta_member_set(&value_member_at(meta, i)->value))
 			bad_forbidden(e, IN(p, strcmp(name, "uid") == 0 ? "uID" : name),
 				      "cannot be set");
 	}
