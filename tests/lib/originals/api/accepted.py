@@ -19,7 +19,8 @@ DELIBERATE = {
     "A write is judged by what it stores, not by its spelling or its ignored parts": [
         symptoms.unchanged_field_has_no_conflict, symptoms.unchanged_field_keeps_its_owners, symptoms.generation_needs_a_change,
         symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
-        symptoms.empty_list_is_not_set, symptoms.last_answer_has_the_stored_form],
+        symptoms.empty_list_is_not_set, symptoms.unchanged_field_stays_adopted, symptoms.last_answer_has_the_stored_form,
+        symptoms.last_answer_has_the_stored_bytes],
     "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
     "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
@@ -63,8 +64,9 @@ CHANGED_SINCE_THE_JUDGE = {
     "Resources of a suspended Job can change": [symptoms.resources_of_a_suspended_job],
     "Pod-level resources have other defaults, and can be resized": [
         symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_outlast_an_update,
-        symptoms.resources_of_a_pod_can_be_resized],
-    "The status of a ResourceClaim owns no metadata": [symptoms.status_of_a_claim_owns_no_metadata],
+        symptoms.resources_of_a_pod_can_be_resized, symptoms.empty_resources_of_a_pod_set_no_class],
+    "Some subresources own no metadata": [symptoms.status_of_a_claim_owns_no_metadata, symptoms.ephemeral_containers_own_no_metadata],
+    "Claims in the status of a pod have other rules": [symptoms.resource_maps_to_several_requests, symptoms.claims_outlast_a_status_without_them],
     "Restart rules of init containers have other checks": [symptoms.sidecar_has_restart_rules, symptoms.restart_rules_need_a_policy],
     "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
     "A ResourceSlice has either devices or counters": [

@@ -12,8 +12,9 @@ import time
 
 import trees
 import yaml
-from schemas import Schemas
+from schemas import WORDS, Schemas
 from script import until_ok
+from servers import MERGE, Request
 
 HERE = os.path.dirname(__file__)
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -21,7 +22,8 @@ DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 NAMESPACES = {"LimitRange": "limits", "ResourceQuota": "limits"}
 NAMESPACE = "fz"
 # Since 1.35, a resize needs the node of its pod.
-NODE = {"metadata": {"name": "a"}, "status": {"capacity": {"cpu": "1M", "memory": "1Pi"}}}
+NODES = [word for word in WORDS if re.fullmatch(r"[a-z0-9]{1,64}(\.[a-z0-9]+)*", word)]
+NODE_STATUS = {"capacity": {"cpu": "1M", "memory": "1Pi"}}
 # The servers themselves act on these kinds, at times of their own. So one object of each stands, and writes are dry runs.
 STANDING = {"APIService", "CustomResourceDefinition", "FlowSchema", "ServiceCIDR", "ValidatingAdmissionPolicy"}
 WEIGHTS = {"Pod": 10, "Thing": 8, "Service": 5, "Job": 3, "CustomResourceDefinition": 2, "HorizontalPodAutoscaler": 3,
@@ -79,7 +81,8 @@ class Catalog:
         self.published = collections.defaultdict(list)
         for name in {NAMESPACE, *NAMESPACES.values()}:
             self.create("/api/v1/namespaces", {"metadata": {"name": name}})
-        self.create("/api/v1/nodes", NODE)
+        for name in NODES:
+            self.create("/api/v1/nodes", {"metadata": {"name": name}, "status": NODE_STATUS})
         for example in read_own():
             self.add_own(example)
         if manifests:
@@ -100,6 +103,16 @@ class Catalog:
         self.own[kind.name].append(example)
         if kind.name in STANDING:
             self.create(kind.collection, example)
+        if kind.name == "FlowSchema":
+            self.copy_status(f"{kind.collection}/{example['metadata']['name']}/status")
+
+    def copy_status(self, path):
+        """Stands in for a controller that is off in kube-apiserver, since a patch of a list depends on the stored one."""
+        tripod, kubernetes = self.servers
+        patch = {"status": tripod.need("GET", path)["status"]}
+        kubernetes.send(Request("PATCH", path, media=MERGE, query={"fieldManager": "kube-apiserver"}), json.dumps(patch).encode())
+        status, answer = kubernetes.receive()
+        assert status == 200, answer
 
     def add_published(self, objects):
         examples = [item for item in objects if item["kind"] not in STANDING and (item["apiVersion"], item["kind"]) in self.kinds]

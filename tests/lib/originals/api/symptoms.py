@@ -142,6 +142,12 @@ def has_lost_owners(d):
     return any(has_keyless_item(content) for content in (sent_content(d), d.before, d.ours.content))
 
 
+def drops_last_finalizer(d):
+    if d.kind.is_custom or d.request.method not in ("PUT", "PATCH"):
+        return False
+    return trees.get(d.before, "metadata", "deletionTimestamp") and not trees.get(sent_content(d), "metadata", "finalizers")
+
+
 # ---- Symptoms ----
 
 def unchanged_field_has_no_conflict(d):
@@ -174,6 +180,16 @@ def unchanged_field_keeps_its_owners(d):
         return is_apply(d) and (manager, field) in theirs and had_content and is_emptied
 
     return ours != theirs and all(is_explained(*claim) for claim in ours ^ theirs)
+
+
+def unchanged_field_stays_adopted(d):
+    """The same for an object without owners, whose fields go to before-first-apply."""
+    if d.level != "owners" or not is_apply(d) or not d.before or d.owners_before or d.theirs.owners == [{}]:
+        return False
+    ours, theirs = owners.claims(d.ours.owners[0]), owners.claims(d.theirs.owners[0])
+    applied = {field for manager, field in theirs if is_applier(d, manager)}
+    return ours > theirs and all(manager.name == "before-first-apply" and field in applied and is_unchanged(d, manager, field)
+                                 for manager, field in ours - theirs)
 
 
 def generation_needs_a_change(d):
@@ -445,10 +461,12 @@ def external_name_has_no_cluster_ips(d):
 
 def last_answer_has_the_stored_form(d):
     """If a write drops the last finalizer, Kubernetes stores nothing, and so repeats an empty list that it would store as null."""
-    if d.level != "object" or d.kind.is_custom or d.request.method not in ("PUT", "PATCH"):
-        return False
-    is_last = trees.get(d.before, "metadata", "deletionTimestamp") and not trees.get(sent_content(d), "metadata", "finalizers")
-    return is_last and all((ours, theirs) == (None, []) for _, ours, theirs in d.places)
+    return d.level == "object" and drops_last_finalizer(d) and all((ours, theirs) == (None, []) for _, ours, theirs in d.places)
+
+
+def last_answer_has_the_stored_bytes(d):
+    """It then also repeats a null that it would store as no bytes."""
+    return only_at(d, r"^\.(data|binaryData)\.") and drops_last_finalizer(d) and all(place[1:] == ("", None) for place in d.places)
 
 
 def node_port_of_an_external_name_is_allocated(d):
@@ -535,6 +553,12 @@ def resources_of_a_pod_get_later_defaults(d):
     return fields and all(field.startswith(".spec.resources.") and not any(values_at(d.request.body, field)) for field in fields)
 
 
+def empty_resources_of_a_pod_set_no_class(d):
+    """In 1.34 they make it BestEffort, whatever its containers request. PodLevelResourcesFixKubeletQOSClass ends that."""
+    return (only_at(d, r"^\.status\.qosClass$") and not d.before and d.ours.content["spec"].get("resources") == {}
+            and d.places[0][2] == "BestEffort")
+
+
 def resources_of_a_pod_outlast_an_update(d):
     """An update without them now keeps them."""
     return (d.kind.name == "Pod" and d.ours.is_success and only_refused_for(d.theirs, "^spec$")
@@ -562,6 +586,26 @@ def status_of_a_claim_owns_no_metadata(d):
     """In 1.34 it owns generateName, which it can change."""
     return (d.kind.name == "ResourceClaim" and subresource_of(d) == "status" and d.ours.is_success
             and ".metadata.generateName" in differing_fields(d) and all(field.startswith(".metadata.") for field in differing_fields(d)))
+
+
+def ephemeral_containers_own_no_metadata(d):
+    """Likewise."""
+    return subresource_of(d) == "ephemeralcontainers" and d.ours.is_success and differing_fields(d) == {".metadata.generateName"}
+
+
+def resource_maps_to_several_requests(d):
+    """1.34 allows one mapping for each resource of a container."""
+    if not d.ours.is_success or not only_refused_for(d.theirs, r"\.requestMappings\[\d+\]\.(container|resource)Name$"):
+        return False
+    mappings = d.ours.content["status"]["extendedResourceClaimStatus"]["requestMappings"]
+    return all(reason == "FieldValueDuplicate" for _, reason in d.theirs.causes) and all(mappings.count(item) == 1 for item in mappings)
+
+
+def claims_outlast_a_status_without_them(d):
+    """Since 1.37, a client that does not know these fields cannot remove them."""
+    return (subresource_of(d) == "status" and only_at(d, r"^\.status\.(resourceClaimStatuses|extendedResourceClaimStatus)$")
+            and all(theirs == ABSENT and [ours] == values_at(d.before, path)[:1] and [] not in values_at(sent_content(d), path)
+                    for path, ours, theirs in d.places))
 
 
 def sidecar_has_restart_rules(d):
