@@ -392,7 +392,7 @@ static void hpa_to_v2(struct arena *a, struct value *v)
 			value_append(a, &metrics, *value_item(&list, i));
 		}
 	}
-	if (percentage != NULL)
+	if (percentage != NULL && percentage->type != VALUE_NULL) /* An apply may leave a null. */
 		add_cpu_metric(a, &metrics, "target", percentage);
 	else if (metrics.len == 0)
 		add_cpu_metric(a, &metrics, "target", &default_percentage);
@@ -402,7 +402,7 @@ static void hpa_to_v2(struct arena *a, struct value *v)
 		value_set(a, value_get(v, "spec"), "behavior", list);
 	status = value_get(v, "status");
 	percentage = value_get(status, "currentCPUUtilizationPercentage");
-	if (percentage != NULL) {
+	if (percentage != NULL && percentage->type != VALUE_NULL) {
 		list = value_list();
 		add_cpu_metric(a, &list, "current", percentage);
 		value_remove(status, "currentCPUUtilizationPercentage");

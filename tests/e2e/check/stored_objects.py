@@ -321,6 +321,12 @@ def check_autoscalers():
 
 
 def check_autoscaler_versions():
+    cpu = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 80}}}
+    usual = create("autoscaling/v2", "HorizontalPodAutoscaler", spec={
+        "maxReplicas": 1, "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "absent"}, "metrics": [cpu]})
+    usual.version = "autoscaling/v1"
+    stores("applied_null_is_the_default_target", usual.apply(manager="other", force=False, spec={"targetCPUUtilizationPercentage": None}),
+           "spec.targetCPUUtilizationPercentage", 80)
     spec = {"maxReplicas": 2, "scaleTargetRef": {"apiVersion": "v1", "kind": "ReplicationController", "name": "absent"}}
     metrics = [{"type": "Resource", "resource": {"name": name, "target": {"type": "Value", "averageUtilization": 5}}} for name in ("cpu", "memory")]
     scaler = create("autoscaling/v2", "HorizontalPodAutoscaler", spec={**spec, "metrics": metrics, "behavior": {"scaleUp": {"selectPolicy": "Min"}}})
