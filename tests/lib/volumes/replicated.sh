@@ -116,13 +116,15 @@ replicated_up() {
 	soon k get storageclass replicated
 }
 replicated_up_nodes() {
-	local n joins=()
-
 	[ $# != 0 ] || set -- 1 2 3
 	start_machines "$@" || return
 	in_vm_namespace "$BUILD/tripod" init --name master --role master --address 10.0.0.1 --config-dir "$DIR/etc" --data-dir "$DIR/master" \
 		>"$DIR/init" || { cat "$DIR/init"; return 1; }
-	cp "$DIR/etc/admin.conf" "$DIR/admin.conf"
+	cp "$DIR/etc/admin.conf" "$DIR/admin.conf" && join_nodes "$@"
+}
+join_nodes() { # MACHINE...
+	local n joins=()
+
 	for n; do
 		set_up "$n" "join 10.0.0.1 --role node --token $(token_for node)" &
 		joins[n]=$!
