@@ -173,7 +173,7 @@ start_timed_writes() { # MACHINE PROGRAM_OF_THE_POD
 end_timed_writes() { # MACHINE
 	on "$1" 'kill $(cat /run/fio.pid) && tail --pid $(cat /run/fio.pid) -f /dev/null && cat /run/writes_clat.1.log' >"$DIR/writes" && [ -s "$DIR/writes" ]
 }
-longest_write_pause() { # Between the ends of two writes, of which 0.2 s is the writer's own.
+longest_write_pause() { # Between the ends of two writes, with the writer's own pause.
 	awk 'NR > 1 && $1 - last > most { most = $1 - last; at = last } { last = $1 }
 		END { print NR " writes: " most " ms, " int(at / 1000) " s after their start" }' "$DIR/writes"
 }
