@@ -116,13 +116,15 @@ replicated_up() {
 	soon k get storageclass replicated
 }
 replicated_up_nodes() {
-	local n joins=()
-
 	[ $# != 0 ] || set -- 1 2 3
 	start_machines "$@" || return
 	in_vm_namespace "$BUILD/tripod" init --name master --role master --address 10.0.0.1 --config-dir "$DIR/etc" --data-dir "$DIR/master" \
 		>"$DIR/init" || { cat "$DIR/init"; return 1; }
-	cp "$DIR/etc/admin.conf" "$DIR/admin.conf"
+	cp "$DIR/etc/admin.conf" "$DIR/admin.conf" && join_nodes "$@"
+}
+join_nodes() { # MACHINE...
+	local n joins=()
+
 	for n; do
 		set_up "$n" "join 10.0.0.1 --role node --token $(token_for node)" &
 		joins[n]=$!
@@ -171,7 +173,7 @@ start_timed_writes() { # MACHINE PROGRAM_OF_THE_POD
 end_timed_writes() { # MACHINE
 	on "$1" 'kill $(cat /run/fio.pid) && tail --pid $(cat /run/fio.pid) -f /dev/null && cat /run/writes_clat.1.log' >"$DIR/writes" && [ -s "$DIR/writes" ]
 }
-longest_write_pause() { # Between the ends of two writes, of which 0.2 s is the writer's own.
+longest_write_pause() { # Between the ends of two writes, with the writer's own pause.
 	awk 'NR > 1 && $1 - last > most { most = $1 - last; at = last } { last = $1 }
 		END { print NR " writes: " most " ms, " int(at / 1000) " s after their start" }' "$DIR/writes"
 }
