@@ -75,6 +75,9 @@ struct err *upgrade_check_target(const Tripod__V1__UpgradeTarget *t)
 /* The old program decides, and cannot know which minor version will be the last before X.0. */
 static bool is_followed_by(const unsigned a[3], const unsigned b[3])
 {
+	/* No archive of 0.2 was published, so 0.3 is tested with the builds of 0.1 too. */
+	if (a[0] == 0 && a[1] == 1 && b[0] == 0 && b[1] == 3)
+		return true;
 	if (a[0] == b[0])
 		return b[1] == a[1] || b[1] == a[1] + 1;
 	return b[0] == a[0] + 1 && b[1] == 0;

@@ -8,7 +8,7 @@
 
 /* Its bounds, and that its names are safe in paths and on terminals. NULL is refused. */
 struct err *upgrade_check_target(const Tripod__V1__UpgradeTarget *target) MUST_CHECK;
-/* Are they more than one minor version apart? False if either is no version. */
+/* Are they too far apart to work together? False if either is no version. */
 bool upgrade_is_distant(const char *from, const char *to);
 /*
  * May a machine go from one release to a different one? Both names begin with the version. Builds of one

@@ -15,6 +15,7 @@ TEST(upgrade_archives, only_a_higher_neighbouring_version_needs_no_option)
 		{ "0.2.9-a", "0.2.10-a", true, true },       { "0.9.5-a", "0.10.0-a", true, true },
 		{ "0.2.1-a", "0.2.0-b", false, true },       { "0.3.0-a", "0.2.7-a", false, true },
 		{ "0.2.0-g1-a", "0.2.0-g2-b", false, true }, { "0.2.0-a", "0.4.0-a", false, false },
+		{ "0.1.0-a", "0.3.0-a", true, true },        { "0.1.0-a", "0.4.0-a", false, false },
 		{ "0.4.0-a", "0.2.0-a", false, false },      { "0.2.0-a", "1.2.1-a", false, false },
 		{ "0.9.3-a", "1.0.0-a", true, true },        { "1.0.2-a", "0.9.3-a", false, true },
 		{ "0.9.3-a", "1.1.0-a", false, false },      { "0.9.3-a", "2.0.0-a", false, false },
