@@ -13,3 +13,6 @@ start_bucket() { # COMMAND...: runs tripod for the cluster
 	AWS_ACCESS_KEY_ID=tester AWS_SECRET_ACCESS_KEY=a-test-secret no_proxy='*' \
 		soon "$@" backup configure --s3 s3://backups/cluster --s3-endpoint http://10.0.0.1:9000 --s3-region us-east-1
 }
+tripod_on_m1() { # ARGUMENT...: such a command
+	on 1 "AWS_ACCESS_KEY_ID=$AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY=$AWS_SECRET_ACCESS_KEY tripod $*"
+}
