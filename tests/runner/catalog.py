@@ -19,7 +19,7 @@ INSTALLED_PROGRAMS = "tripod tripod-fence tripod-pause"
 # With the programs and files that scripts use beside them.
 SCRIPT_PROGRAMS = f"{INSTALLED_PROGRAMS} $(filter-out $(fuzz_programs),$(EXTRA_PROGRAMS)) dist/tripod-master.service"
 SCRIPT_LIMIT_S = 600
-SCRIPT_CORES = 0.35  # Until it is measured.
+SCRIPT_CORES = 0.3  # Until it is measured.
 SEARCH_S = 600
 # Fuzz drivers for what arrives without credentials, and for the content of images.
 EXPOSED_DRIVERS = "agent api dns edge image jwt layer login request wire".split()
