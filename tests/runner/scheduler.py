@@ -103,12 +103,13 @@ class Scheduler:
         return True
 
     def admits(self, job: Job, now: float) -> bool:
-        """Smaller jobs may pass one that waits for cores only if they do not delay it."""
+        """With a planned end, smaller jobs must not delay one that waits for cores, or it gets no turn."""
         running = [run.job for run in self.runs.values()]
         if any(j.exclusive & job.exclusive for j in running):
             return False
         if lacks_cores(job, running, self.cores):
-            self.reserved = max(run.begin + run.job.expected_s for run in self.runs.values())
+            if self.planned_end < math.inf:
+                self.reserved = max(run.begin + run.job.expected_s for run in self.runs.values())
             return False
         return now + job.expected_s <= self.reserved and fits(job, running, self.places)
 
