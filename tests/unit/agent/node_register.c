@@ -190,7 +190,7 @@ TEST(node_register, a_new_connection_ends_the_wait_after_failures)
 	fake_client_init(&t.client, &t.clock);
 	fake_client_fail(&t.client, &fault);
 	start_agent(&t);
-	run(&t, 7000); /* The sixth attempt was after 6.2 s; the next is due after 12.6 s. */
+	run(&t, 6250); /* With any jitter, attempt 6 is over at 6.2 s, and 7 not before 6.3 s. */
 	CHECK_INT(fake_client_count(&t.client, "nodes"), 0);
 	node_registration_retry(t.node);
 	run(&t, 1);
