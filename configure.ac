@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([tripod], [0.2.0])
+AC_INIT([tripod], [0.3.0])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_SRCDIR([base/err.h])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects no-dist-gzip dist-xz -Wall -Wno-portability])
