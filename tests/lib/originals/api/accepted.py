@@ -21,7 +21,8 @@ DELIBERATE = {
         symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
         symptoms.empty_list_is_not_set, symptoms.unchanged_field_stays_adopted, symptoms.last_answer_has_the_stored_form,
         symptoms.last_answer_has_the_stored_bytes],
-    "An error of the stored object refuses no update": [symptoms.stored_error_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
+    "An error of the stored object refuses no update": [
+        symptoms.stored_error_refuses_no_update, symptoms.stored_family_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
     "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
@@ -55,7 +56,7 @@ FAULTS_OF_KUBERNETES = {
     "Some answers show fields that an ExternalName cannot have": [
         symptoms.external_name_has_no_traffic_policy, symptoms.external_name_has_no_cluster_ips],
     "It takes the node ports of an ExternalName as allocated": [symptoms.node_port_of_an_external_name_is_allocated],
-    "It misses the schema of some selectable fields": [symptoms.selectable_fields_find_their_schema],
+    "It misses the schema of some selectable fields and rules": [symptoms.selectable_fields_find_their_schema, symptoms.rule_finds_its_schema],
 }
 
 # A judge of the version that Tripod serves would not need these.

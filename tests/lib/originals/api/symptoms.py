@@ -259,6 +259,13 @@ def stored_error_refuses_no_update(d):
     return all(error in d.unchanged.content["details"]["causes"] for error in d.theirs.content["details"]["causes"])
 
 
+def stored_family_refuses_no_update(d):
+    """A Service can have an IP family that the cluster lacks. Kubernetes then refuses an update that omits the policy."""
+    if not d.before or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.ipFamilies\[\d\]$"):
+        return False
+    return "not configured" in d.theirs.message and d.ours.content["spec"] == d.before["spec"]
+
+
 def stored_custom_error_refuses_no_update(d):
     """Kubernetes spares an unchanged spec too, unless it has free-form members."""
     if not d.before or statuses(d) != (200, 422):
@@ -284,8 +291,9 @@ def empty_policy_is_the_default(d):
 
 
 def empty_list_is_not_set(d):
-    """Kubernetes refuses one in an ephemeral container, although it would not store it."""
-    return (d.ours.is_success and only_refused_for(d.theirs, r"^spec\.ephemeralContainers\[\d+\]\.(ports|resizePolicy|resources)$")
+    """Kubernetes refuses one in an ephemeral container or in the metadata of a template, although it would not store it."""
+    fields = r"ephemeralContainers\[\d+\]\.(ports|resizePolicy|resources)|metadata\.(finalizers|ownerReferences)"
+    return (d.ours.is_success and only_refused_for(d.theirs, rf"^spec\.({fields})$")
             and not any(any(values_at(d.ours.content, field)) for field, _ in d.theirs.causes))
 
 
@@ -515,6 +523,14 @@ def selectable_fields_find_their_schema(d):
     versions = d.ours.content["spec"]["versions"]
     same_schema, same_fields = (all(version.get(part) == versions[0].get(part) for version in versions) for part in ("schema", "selectableFields"))
     return same_schema != same_fields
+
+
+def rule_finds_its_schema(d):
+    """Kubernetes compiles a rule in the additionalProperties of an array with the type of the array's items."""
+    if not d.ours.is_success or not only_refused_for(d.theirs, r"\.additionalProperties\..*x-kubernetes-validations\[\d+\]\.rule$"):
+        return False
+    return any(trees.get(schema, "type") == "array" and "x-kubernetes-validations" in str(schema.get("additionalProperties"))
+               for _, schema in trees.walk(d.ours.content))
 
 
 # ---- Symptoms of changes since 1.34 ----
