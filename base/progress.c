@@ -147,17 +147,21 @@ void progress_stall_step(struct progress_stall *s, const struct progress_sample 
 	uint64_t ran_us = sample->cpu_us - min(s->cpu_us, sample->cpu_us);
 
 	s->cpu_us = sample->cpu_us;
+	/* The wait for a slow operation must not count against the shorter limit after its end. */
+	if (s->slow && !sample->slow)
+		s->queued_us = s->waited_us = 0;
+	s->slow = sample->slow;
 	if (sample->beats != s->beats) {
 		s->beats = sample->beats;
 		s->woken = s->reported = false;
-		s->ran_us = s->waited_us = 0;
+		s->ran_us = s->queued_us = s->waited_us = 0;
 	} else if (!s->woken) {
 		s->woken = true; /* It may have been idle since the last check. */
 	} else {
 		ran_us = min(ran_us, sample->passed_us);
 		s->ran_us += ran_us;
 		if (sample->runnable)
-			s->ran_us += (sample->passed_us - ran_us) / QUEUED_PART;
+			s->queued_us += (sample->passed_us - ran_us) / QUEUED_PART;
 		else
 			s->waited_us += sample->passed_us - ran_us;
 	}
@@ -165,5 +169,25 @@ void progress_stall_step(struct progress_stall *s, const struct progress_sample 
 
 uint64_t progress_stall_ms(const struct progress_stall *s)
 {
-	return (s->ran_us + s->waited_us) / 1000;
+	return (s->ran_us + s->queued_us + s->waited_us) / 1000;
+}
+
+bool progress_stall_is_runnable(const struct progress_stall *s)
+{
+	return s->ran_us + s->queued_us > s->waited_us;
+}
+
+enum progress_verdict progress_stall_judge(const struct progress_stall *s, uint64_t limit_ms)
+{
+	const uint64_t ms = progress_stall_ms(s);
+	const bool computes = s->ran_us / 1000 >= limit_ms / 2;
+	uint64_t late_ms = limit_ms / 2;
+
+	if (!computes && s->slow)
+		late_ms *= PROGRESS_SLOW_FACTOR;
+	if (!computes && (s->slow || s->queued_us > s->waited_us))
+		limit_ms *= PROGRESS_SLOW_FACTOR;
+	if (ms >= limit_ms)
+		return PROGRESS_HANGS;
+	return ms >= late_ms ? PROGRESS_LATE : PROGRESS_IN_TIME;
 }

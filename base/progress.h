@@ -22,8 +22,9 @@
 /* Threads block all signals but this one: its handler shows where a thread hangs. */
 #define PROGRESS_SIGNAL (SIGRTMIN + 1)
 
-#define PROGRESS_NOTES      8
-#define PROGRESS_NOTE_BYTES 120
+#define PROGRESS_NOTES       8
+#define PROGRESS_NOTE_BYTES  120
+#define PROGRESS_SLOW_FACTOR 12
 
 /* ---- how long a thread has hung (step) ---- */
 
@@ -34,18 +35,21 @@ struct progress_sample {
 	/* Since the last sample, without time in which the process was stopped. */
 	uint64_t passed_us;
 	bool runnable; /* It runs, or waits for a CPU. */
+	bool slow;     /* It is in an operation that can take long. */
 };
 
 struct progress_stall {
 	uint32_t beats;
 	uint64_t cpu_us;
 	bool woken; /* It was woken and should have made a beat. */
-	/* Time without a beat: CPU time, and a part of the time waiting for a CPU. */
-	uint64_t ran_us;
-	uint64_t waited_us; /* Time sleeping without a beat. */
-	uint64_t serial;    /* For the watchdog: that of the thread's work when it was reported. */
-	bool reported;      /* For the watchdog. */
+	bool slow;  /* At the last sample. */
+	/* Time without a beat: on a CPU, a part of that waiting for a CPU, and sleeping. */
+	uint64_t ran_us, queued_us, waited_us;
+	uint64_t serial; /* For the watchdog: that of the thread's work when it was reported. */
+	bool reported;   /* For the watchdog. */
 };
+
+enum progress_verdict { PROGRESS_IN_TIME, PROGRESS_LATE, PROGRESS_HANGS };
 
 /*
  * Only a quarter of the time waiting for a CPU counts: threads do not hang just because a machine
@@ -53,6 +57,14 @@ struct progress_stall {
  */
 void progress_stall_step(struct progress_stall *s, const struct progress_sample *sample);
 uint64_t progress_stall_ms(const struct progress_stall *s);
+/* Whether the stall is more one of running and waiting for a CPU than one of sleeping. */
+bool progress_stall_is_runnable(const struct progress_stall *s);
+/*
+ * A thread is late at half of the limit, and hangs at the limit. Until its CPU time reaches half of
+ * the limit, a slow operation multiplies both times by PROGRESS_SLOW_FACTOR, and a lack of CPU the
+ * second one: a new process would wait for the same disk or CPU.
+ */
+enum progress_verdict progress_stall_judge(const struct progress_stall *s, uint64_t limit_ms);
 
 /* ---- the threads ---- */
 

@@ -11,14 +11,13 @@
  *   half of the limit           a warning, /livez fails, leadership is transferred
  *   the limit                   the process ends
  *
- * For a thread in a slow operation, such as fdatasync, the last two limits are SLOW_FACTOR times as
- * long: a new process would wait for the same disk, and a leader whose log writes hang transfers
- * leadership earlier (store.c: STALL_MS). For the store's thread, the health checks fail as usual.
+ * A thread that is in a slow operation, such as fdatasync, or that hardly gets a CPU has more time
+ * (progress_stall_judge). A leader whose log writes hang transfers leadership earlier (store.c:
+ * STALL_MS). For the store's thread, the health checks fail as usual.
  *
- * A runnable thread may only be starved, since a virtual machine can count the time that its host
- * withholds as CPU time. While the other members have no majority without this one, such a thread
- * ends the process only after SLOW_FACTOR times the limit too. A sole master gets no such time: it is
- * back a second later, without an election.
+ * Even a thread with much CPU time may only be starved, since a virtual machine can count the time
+ * that its host withholds. While the other members have no majority without this one, such a thread
+ * has more time too. A sole master gets no such time: it is back a second later, without an election.
  *
  * To end the process it first shuts down the sockets, so that clients and members reconnect
  * elsewhere even if a thread hangs in the kernel and keeps the process alive. Then it logs which
@@ -49,7 +48,6 @@
 #define CHECK_MS      200 /* Interval of checks. */
 #define CHECK_FAST_MS 100 /* While a thread makes no progress. */
 #define STORE_MS      1000
-#define SLOW_FACTOR   12
 
 static struct {
 	struct watchdog_config config;
@@ -106,7 +104,7 @@ static int wait_until(sem_t *sem, uint64_t ms)
 /* The work of a sleeping thread is not blamed: it may wait for the lock of another. A disk is no bug. */
 static void stop_thread(const struct progress *p, char state)
 {
-	if (p->stall.ran_us > p->stall.waited_us)
+	if (progress_stall_is_runnable(&p->stall))
 		crash_stop_thread(p, CRASH_CAUSE_COMPUTING, p->stall.serial);
 	else if (state == 'D' || __atomic_load_n(&p->slow, __ATOMIC_RELAXED) > 0)
 		crash_stop_thread(p, NULL, 0);
@@ -184,7 +182,8 @@ static bool is_needed_for_majority(void)
 
 static bool deserves_more_time(const struct progress_stall *s)
 {
-	return s->ran_us > s->waited_us && progress_stall_ms(s) < w.config.limit_ms * SLOW_FACTOR &&
+	return progress_stall_is_runnable(s) &&
+	       progress_stall_ms(s) < w.config.limit_ms * PROGRESS_SLOW_FACTOR &&
 	       is_needed_for_majority();
 }
 
@@ -196,7 +195,8 @@ static void check_thread(void *data, struct progress *p)
 	bool is_store = strcmp(p->name, "store") == 0;
 	char state = silent && p->stall.woken ? thread_state(p->tid) : 'R';
 	bool slow = __atomic_load_n(&p->slow, __ATOMIC_RELAXED) > 0;
-	uint64_t limit_ms = w.config.limit_ms, ms;
+	enum progress_verdict verdict;
+	uint64_t ms;
 
 	if (__atomic_load_n(&p->unwatched, __ATOMIC_RELAXED) > 0) {
 		p->stall = (struct progress_stall){ .beats = beats,
@@ -209,7 +209,8 @@ static void check_thread(void *data, struct progress *p)
 			    &(struct progress_sample){ .beats = beats,
 						       .cpu_us = system_thread_cpu_us(p->thread),
 						       .passed_us = check->passed_us,
-						       .runnable = state == 'R' });
+						       .runnable = state == 'R',
+						       .slow = slow });
 	ms = progress_stall_ms(&p->stall);
 	if (was_reported && !silent)
 		log_info("the thread responds again", LOG_STR("thread", p->name));
@@ -218,13 +219,11 @@ static void check_thread(void *data, struct progress *p)
 	check->faster = check->faster || ms > 0;
 	if (p->wake != NULL)
 		p->wake(p->wake_data);
-	/* A thread that computes endlessly is not waiting for a slow disk. */
-	if (slow && p->stall.ran_us / 1000 < limit_ms / 2)
-		limit_ms *= SLOW_FACTOR;
-	if (ms >= limit_ms && !deserves_more_time(&p->stall))
+	verdict = progress_stall_judge(&p->stall, w.config.limit_ms);
+	if (verdict == PROGRESS_HANGS && !deserves_more_time(&p->stall))
 		give_up(p, state);
 	check->store_hangs = check->store_hangs || (ms >= STORE_MS && is_store);
-	if (ms >= limit_ms / 2 && !p->stall.reported)
+	if (verdict != PROGRESS_IN_TIME && !p->stall.reported)
 		log_thread(p, state, check);
 	/* All requests wait for the store's thread, also while that only waits for the disk. */
 	check->late = check->late || p->stall.reported || (is_store && ms >= w.config.limit_ms / 2);

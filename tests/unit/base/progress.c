@@ -13,38 +13,38 @@ static const struct {
 	uint64_t want_ms;
 } stalls[] = {
 	{ "a thread that counts beats",
-	  { { 1, 0, 100 * MS, false }, { 2, 0, 100 * MS, false } },
+	  { { 1, 0, 100 * MS, false, false }, { 2, 0, 100 * MS, false, false } },
 	  0 },
 	{ "one that slept since the last look had no chance to",
-	  { { 1, 0, 100 * MS, false }, { 1, 0, 60000 * MS, false } },
+	  { { 1, 0, 100 * MS, false, false }, { 1, 0, 60000 * MS, false, false } },
 	  0 },
 	{ "one that was woken and sleeps on",
-	  { { 1, 0, 100 * MS, false },
-	    { 1, 0, 1000 * MS, false },
-	    { 1, 0, 100 * MS, false },
-	    { 1, 0, 100 * MS, false } },
+	  { { 1, 0, 100 * MS, false, false },
+	    { 1, 0, 1000 * MS, false, false },
+	    { 1, 0, 100 * MS, false, false },
+	    { 1, 0, 100 * MS, false, false } },
 	  200 },
 	{ "one that computes",
-	  { { 1, 0, 100 * MS, false },
-	    { 1, 0, 1000 * MS, true },
-	    { 1, 100 * MS, 100 * MS, true },
-	    { 1, 200 * MS, 100 * MS, true } },
+	  { { 1, 0, 100 * MS, false, false },
+	    { 1, 0, 1000 * MS, true, false },
+	    { 1, 100 * MS, 100 * MS, true, false },
+	    { 1, 200 * MS, 100 * MS, true, false } },
 	  200 },
 	{ "one that gets a tenth of a processor",
-	  { { 1, 0, 100 * MS, false },
-	    { 1, 0, 1000 * MS, true },
-	    { 1, 100 * MS, 1000 * MS, true } },
+	  { { 1, 0, 100 * MS, false, false },
+	    { 1, 0, 1000 * MS, true, false },
+	    { 1, 100 * MS, 1000 * MS, true, false } },
 	  100 + 900 / 4 },
 	{ "one that continues in the end",
-	  { { 1, 0, 100 * MS, false },
-	    { 1, 0, 1000 * MS, false },
-	    { 1, 0, 4000 * MS, false },
-	    { 2, 0, 100 * MS, false } },
+	  { { 1, 0, 100 * MS, false, false },
+	    { 1, 0, 1000 * MS, false, false },
+	    { 1, 0, 4000 * MS, false, false },
+	    { 2, 0, 100 * MS, false, false } },
 	  0 },
 	{ "processor time from before the stall does not count",
-	  { { 1, 9000 * MS, 100 * MS, true },
-	    { 1, 9500 * MS, 1000 * MS, true },
-	    { 1, 9600 * MS, 100 * MS, true } },
+	  { { 1, 9000 * MS, 100 * MS, true, false },
+	    { 1, 9500 * MS, 1000 * MS, true, false },
+	    { 1, 9600 * MS, 100 * MS, true, false } },
 	  100 },
 };
 
@@ -61,6 +61,59 @@ TEST(progress, stall_time_depends_on_the_state_of_the_thread)
 		if (progress_stall_ms(&s) != stalls[i].want_ms)
 			test_fail(__FILE__, __LINE__, "%s: %llu ms", stalls[i].what,
 				  (unsigned long long)progress_stall_ms(&s));
+	}
+}
+
+struct phase {
+	uint64_t ms;
+	uint64_t cpu_percent; /* 0: the thread sleeps. */
+	bool slow;
+};
+
+static const struct {
+	const char *what;
+	struct phase phases[2];
+	enum progress_verdict want; /* With a limit of 5 s. */
+} verdicts[] = {
+	{ "short work", { { 2400, 100, false } }, PROGRESS_IN_TIME },
+	{ "long work", { { 2500, 100, false } }, PROGRESS_LATE },
+	{ "endless loop", { { 5000, 100, false } }, PROGRESS_HANGS },
+	{ "endless loop in a slow operation", { { 5000, 100, true } }, PROGRESS_HANGS },
+	{ "endless loop on a busy machine", { { 25000, 10, false } }, PROGRESS_HANGS },
+	{ "deadlock", { { 5000, 0, false } }, PROGRESS_HANGS },
+	{ "starved", { { 24000, 10, false } }, PROGRESS_LATE },
+	{ "starved for minutes", { { 240000, 1, false } }, PROGRESS_HANGS },
+	{ "starved in a slow operation", { { 24000, 10, true } }, PROGRESS_IN_TIME },
+	{ "starved, then a deadlock", { { 10000, 1, false }, { 3000, 0, false } }, PROGRESS_HANGS },
+	{ "slow disk", { { 29900, 0, true } }, PROGRESS_IN_TIME },
+	{ "very slow disk", { { 30000, 0, true } }, PROGRESS_LATE },
+	{ "dead disk", { { 60000, 0, true } }, PROGRESS_HANGS },
+	{ "slow disk, then work", { { 20000, 0, true }, { 100, 100, false } }, PROGRESS_IN_TIME },
+	{ "slow disk, then a deadlock", { { 9000, 0, true }, { 5000, 0, false } }, PROGRESS_HANGS },
+};
+
+static void sample_phase(struct progress_stall *s, const struct phase *phase)
+{
+	for (uint64_t ms = 0; ms < phase->ms; ms += 100) {
+		const struct progress_sample sample = { .cpu_us =
+								s->cpu_us + phase->cpu_percent * MS,
+							.passed_us = 100 * MS,
+							.runnable = phase->cpu_percent > 0,
+							.slow = phase->slow };
+
+		progress_stall_step(s, &sample);
+	}
+}
+
+TEST(progress, waiting_for_a_disk_or_a_cpu_gets_more_time)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(verdicts); i++) {
+		struct progress_stall s = { .woken = true };
+
+		sample_phase(&s, &verdicts[i].phases[0]);
+		sample_phase(&s, &verdicts[i].phases[1]);
+		if (progress_stall_judge(&s, 5000) != verdicts[i].want)
+			test_fail(__FILE__, __LINE__, "%s", verdicts[i].what);
 	}
 }
 
