@@ -140,7 +140,10 @@ class Api:
 
     def create(self, item):
         item = yaml.safe_load(item) if isinstance(item, str) else item
-        return self.call("POST", until_ok(10, lambda: self.collection(item)), item)
+        # kube-apiserver establishes definitions one after the other, and may have hundreds before this one.
+        path = until_ok(60, lambda: self.collection(item))
+        assert path, f"{item['kind']} is not served"
+        return self.call("POST", path, item)
 
     def everything(self):
         """All stored objects, by their names in a report; custom ones in their storage version."""
