@@ -3,7 +3,7 @@
  * The data directory of a daemon: its permissions and its format number.
  *
  * The file <daemon>.format holds the format number as text. It increases when an earlier version
- * would misread the data; docs/reference/releases.md lists the numbers. A directory without the file is new
+ * would misread the data; docs/reference/versions.md lists the numbers. A directory without the file is new
  * or of format 1.
  */
 #ifndef DAEMON_DATA_DIR_H

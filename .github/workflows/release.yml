@@ -48,6 +48,9 @@ jobs:
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
           ACCEPTED_FINDINGS: ${{ vars.ACCEPTED_FINDINGS }}
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file docs/reference/releases.md build/dist/*
+      # The relative links of the notes work only at their place in the tree.
+      - run: |
+          notes=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/reference/releases.md
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "[Release notes]($notes)" build/dist/*
         env:
           GH_TOKEN: ${{ github.token }}

@@ -17,7 +17,7 @@ GUIDES = ("docs/start/", "docs/install/", "docs/applications/", "docs/operate/",
 GUIDE_WORDS = 900
 MANUAL_WORDS = 65000
 INTERNALS_WORDS = 60000
-FORMATS_PAGE = "docs/reference/releases.md"
+FORMATS_PAGE = "docs/reference/versions.md"
 
 FENCED = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 SPAN = re.compile(r"`([^`]+)`")
