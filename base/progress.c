@@ -147,10 +147,8 @@ void progress_stall_step(struct progress_stall *s, const struct progress_sample 
 	uint64_t ran_us = sample->cpu_us - min(s->cpu_us, sample->cpu_us);
 
 	s->cpu_us = sample->cpu_us;
-	/* The wait for a slow operation must not count against the shorter limit after its end. */
-	if (s->slow && !sample->slow)
-		s->queued_us = s->waited_us = 0;
-	s->slow = sample->slow;
+	/* The wait for a slow operation must not meet the shorter limit after its end. */
+	s->slow = sample->slow || (s->slow && sample->beats == s->beats);
 	if (sample->beats != s->beats) {
 		s->beats = sample->beats;
 		s->woken = s->reported = false;

@@ -42,7 +42,7 @@ struct progress_stall {
 	uint32_t beats;
 	uint64_t cpu_us;
 	bool woken; /* It was woken and should have made a beat. */
-	bool slow;  /* At the last sample. */
+	bool slow;  /* At any sample since the last beat. */
 	/* Time without a beat: on a CPU, a part of that waiting for a CPU, and sleeping. */
 	uint64_t ran_us, queued_us, waited_us;
 	uint64_t serial; /* For the watchdog: that of the thread's work when it was reported. */

@@ -89,7 +89,14 @@ static const struct {
 	{ "very slow disk", { { 30000, 0, true } }, PROGRESS_LATE },
 	{ "dead disk", { { 60000, 0, true } }, PROGRESS_HANGS },
 	{ "slow disk, then work", { { 20000, 0, true }, { 100, 100, false } }, PROGRESS_IN_TIME },
-	{ "slow disk, then a deadlock", { { 9000, 0, true }, { 5000, 0, false } }, PROGRESS_HANGS },
+	{ "slow disk, then a deadlock",
+	  { { 9000, 0, true }, { 51000, 0, false } },
+	  PROGRESS_HANGS },
+	{ "a pause, then a slow disk", { { 2000, 0, false }, { 28000, 0, true } }, PROGRESS_LATE },
+	{ "long work in a slow operation", { { 2500, 100, true } }, PROGRESS_LATE },
+	{ "endless loop around one",
+	  { { 3000, 100, true }, { 2000, 100, false } },
+	  PROGRESS_HANGS },
 };
 
 static void sample_phase(struct progress_stall *s, const struct phase *phase)
@@ -115,6 +122,28 @@ TEST(progress, waiting_for_a_disk_or_a_cpu_gets_more_time)
 		if (progress_stall_judge(&s, 5000) != verdicts[i].want)
 			test_fail(__FILE__, __LINE__, "%s", verdicts[i].what);
 	}
+}
+
+TEST(progress, endless_retries_of_a_slow_operation_are_a_hang)
+{
+	struct progress_stall s = { .woken = true };
+
+	for (int i = 0; i < 60; i++)
+		sample_phase(&s, &(struct phase){ .ms = 1000, .slow = i % 2 == 0 });
+	CHECK(progress_stall_judge(&s, 5000) == PROGRESS_HANGS);
+	CHECK(!progress_stall_is_runnable(&s));
+}
+
+TEST(progress, a_beat_ends_all_extra_time)
+{
+	struct progress_stall s = { .woken = true };
+
+	sample_phase(&s, &(struct phase){ .ms = 1000, .slow = true });
+	sample_phase(&s, &(struct phase){ .ms = 8000, .cpu_percent = 1 });
+	CHECK(progress_stall_is_runnable(&s));
+	progress_stall_step(&s, &(struct progress_sample){ .beats = 1, .passed_us = MS });
+	CHECK_INT(progress_stall_ms(&s), 0);
+	CHECK(!s.slow);
 }
 
 TEST(progress, a_report_ends_with_its_stall)
