@@ -263,7 +263,10 @@ def stored_family_refuses_no_update(d):
     """A Service can have an IP family that the cluster lacks. Kubernetes then refuses an update that omits the policy."""
     if not d.before or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.ipFamilies\[\d\]$"):
         return False
-    return "not configured" in d.theirs.message and d.ours.content["spec"] == d.before["spec"]
+    sent, stored = sent_content(d).get("spec") or {}, d.before["spec"]
+    if sent.get("ipFamilyPolicy") or sent.get("ipFamilies") not in (None, stored.get("ipFamilies")):
+        return False
+    return "not configured" in d.theirs.message and d.ours.content["spec"] == stored
 
 
 def stored_custom_error_refuses_no_update(d):
@@ -529,8 +532,8 @@ def rule_finds_its_schema(d):
     """Kubernetes compiles a rule in the additionalProperties of an array with the type of the array's items."""
     if not d.ours.is_success or not only_refused_for(d.theirs, r"\.additionalProperties\..*x-kubernetes-validations\[\d+\]\.rule$"):
         return False
-    return any(trees.get(schema, "type") == "array" and "x-kubernetes-validations" in str(schema.get("additionalProperties"))
-               for _, schema in trees.walk(d.ours.content))
+    arrays = [path[-1] for path, schema in trees.walk(d.ours.content) if trees.get(schema, "type") == "array"]
+    return all(any(f"[{name}].additionalProperties." in field for name in arrays) for field, _ in d.theirs.causes)
 
 
 # ---- Symptoms of changes since 1.34 ----
