@@ -79,11 +79,15 @@ start_pod() { # MACHINE: the pod "box" logs its token and nothing else
 accepts_token() {
 	request 1 /api --cacert "$DIR/1/etc/pki/ca.crt" -H "Authorization: Bearer $1"
 }
+# Not by the API: the confined process at port 10250 cannot read the clock's file, so it refuses a master's later certificates.
 pod_has_valid_token() {
 	local token
 
 	pause 1
-	token=$(api 1 "$CORE/pods/box/log?tailLines=1") && accepts_token "$token"
+	token=$(tail -qn 1 "$DIR"/4/data/agent/logs/default_box_*/box/0.log) && accepts_token "${token##* }"
+}
+node_serves_valid_certificate() {
+	on 1 curl -sS --noproxy '*' --max-time 20 --cacert "$DIR/1/etc/pki/ca.crt" https://10.0.0.4:10250/
 }
 # As the service manager does, without waiting for the daemon to be ready.
 switch_on() { # MACHINE DAEMON
