@@ -20,6 +20,8 @@ jobs:
         with:
           fetch-depth: 0 # For source_commit of dist/lib/host.sh.
           persist-credentials: false
+      - name: The tag names the version
+        run: grep -F "AC_INIT([tripod], [${GITHUB_REF_NAME#v}])" configure.ac
       - run: sudo dist/archive --licences
       - uses: actions/upload-artifact@v4
         with:
