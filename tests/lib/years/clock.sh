@@ -84,7 +84,8 @@ pod_has_valid_token() {
 	local token
 
 	pause 1
-	token=$(tail -qn 1 "$DIR"/4/data/agent/logs/default_box_*/box/0.log) && accepts_token "${token##* }"
+	token=$(grep -ho 'eyJ.*' "$DIR"/4/data/agent/logs/default_box_*/box/*.log | tail -n 1)
+	[ -n "$token" ] && accepts_token "$token"
 }
 node_serves_valid_certificate() {
 	on 1 curl -sS --noproxy '*' --max-time 20 --cacert "$DIR/1/etc/pki/ca.crt" https://10.0.0.4:10250/
