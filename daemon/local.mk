@@ -122,6 +122,7 @@ tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/health_mistakes.c \
 	tests/unit/daemon/health_objects.c \
 	tests/unit/daemon/identity.c \
+	tests/unit/daemon/query.c \
 	tests/unit/daemon/memory_trim.c
 tests_unit_daemon_check_daemon_LDADD = tests/lib/libtest.a $(DAEMON_LIBS)
 $(tests_unit_daemon_check_daemon_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -11,6 +11,36 @@
 #include "daemon/client/terminal.h"
 
 #define ASK_TIMEOUT_MS 2000
+#define LAST_SECOND    INT64_C(253402300799) /* Of the year 9999. */
+#define LAST_MS        (LAST_SECOND * 1000 + 999)
+
+static void limit_time(int64_t *time, int64_t last)
+{
+	*time = max(min(*time, last), (int64_t)0);
+}
+
+static void limit_times_of_member(Tripod__V1__MemberStatus *m)
+{
+	limit_time(&m->certificates_expire_s, LAST_SECOND);
+	if (m->backup == NULL)
+		return;
+	limit_time(&m->backup->full_ms, LAST_MS);
+	limit_time(&m->backup->local_ms, LAST_MS);
+	limit_time(&m->backup->s3_ms, LAST_MS);
+}
+
+void query_limit_times(Tripod__V1__ClusterStatus *c)
+{
+	limit_time(&c->time_ms, LAST_MS);
+	if (c->self != NULL)
+		limit_times_of_member(c->self);
+	for (size_t i = 0; i < c->n_member; i++)
+		limit_times_of_member(c->member[i]);
+	for (size_t i = 0; i < c->n_agent; i++)
+		limit_time(&c->agent[i]->certificate_expires_s, LAST_SECOND);
+	for (size_t i = 0; i < c->n_old_certificate; i++)
+		limit_time(&c->old_certificate[i]->seen_s, LAST_SECOND);
+}
 
 static struct err *on_answer(struct rpc *r, struct bytes packed)
 {
@@ -19,6 +49,8 @@ static struct err *on_answer(struct rpc *r, struct bytes packed)
 	if (a->answer == NULL)
 		a->answer =
 			tripod__v1__cluster_status__unpack(&a->allocator, packed.len, packed.data);
+	if (a->answer != NULL)
+		query_limit_times(a->answer);
 	a->half_trip_ms = (system_wall_ms() - a->queried_ms) / 2;
 	a->queried_ms += a->half_trip_ms;
 	return NULL;

@@ -40,6 +40,9 @@ struct query {
 struct err *query_masters(struct masters *m, struct query *ret) MUST_CHECK;
 void query_free(struct query *q);
 #define scoped_query __attribute__((cleanup(query_free))) struct query
+/* Moves the times of an answer into the years 1970 to 9999, so that they can be subtracted and
+ * formatted. query_masters does it for each answer. */
+void query_limit_times(Tripod__V1__ClusterStatus *c);
 bool query_has_leader(const struct query *q); /* A master that answered is in contact with one. */
 size_t query_count_up(const struct query *q); /* Of count + other_count members. */
 /* Returns NULL if every member is up, one leads, the others follow closely, and no alarm is raised. */
