@@ -22,6 +22,7 @@ ALSO_IN_KUBERNETES = re.compile(b"|".join((
     rb'"message":"resourceVersion: Invalid value: ',  # InterpretGetError passes the storage's error on.
     rb'"message":"unsupported role reference kind: ',  # GetRoleReferenceRules runs before the validation.
     rb"the spec replicas field .* does not exist",  # ScaleREST.Get of custom resources.
+    rb"failed to allocate a nodePort: range is full",  # initNodePorts.
 )))
 IS_THOROUGH = "THOROUGH" in os.environ
 FEATURES = {
