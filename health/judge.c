@@ -191,9 +191,9 @@ bool judge_is_within(const struct judge *j, const struct value *v, const char *p
 bool judge_selects(const struct judge *j, const struct value *selector, const struct value *object)
 {
 	scoped_arena a = { 0 };
-	const struct value wanted = value_copy(&a, selector);
+	const struct value everything = value_object();
 	struct selector *parsed = NULL;
-	scoped_err struct err *e = selector_of_guard(&a, &wanted, &parsed);
+	scoped_err struct err *e = selector_of_guard(&a, selector ?: &everything, &parsed);
 
 	return e != NULL || selector_match_labels(parsed, metadata_labels(object));
 }

@@ -64,22 +64,19 @@ static void index_protocols(struct judge *j)
 }
 
 static void judge_protocol(struct judge *j, const struct value *ingress,
-			   const struct value *backend)
+			   const struct ingress_options *options, const struct value *backend)
 {
 	const char *name = health_name_backend(j->a, ingress, backend);
 	const struct value *spoken = value_get(&j->protocols, name);
 	struct finding f = { CHECK_IngressWithoutBackend };
-	struct ingress_options options;
-	scoped_arena a = { 0 };
 	bool sends_tls;
 
 	if (spoken == NULL)
 		return;
-	ingress_options_read(&a, ingress, &options);
 	/* A canary has the options of another Ingress, and the probe has no PROXY header. */
-	if (options.canary || options.proxy_header != 0)
+	if (options->canary || options->proxy_header != 0)
 		return;
-	sends_tls = options.protocol == INGRESS_HTTPS || options.protocol == INGRESS_GRPCS;
+	sends_tls = options->protocol == INGRESS_HTTPS || options->protocol == INGRESS_GRPCS;
 	if (value_is(spoken, "tls") && !sends_tls) {
 		f.text =
 			arena_printf(j->a, "the backend %s expects TLS, but gets plain HTTP", name);
@@ -94,7 +91,8 @@ static void judge_protocol(struct judge *j, const struct value *ingress,
 	report_ingress(j, ingress, f);
 }
 
-static void judge_backend(struct judge *j, const struct value *ingress, const struct value *backend,
+static void judge_backend(struct judge *j, const struct value *ingress,
+			  const struct ingress_options *options, const struct value *backend,
 			  bool is_ours)
 {
 	const char *ns = metadata_namespace(j->a, ingress), *name = judge_text(j, backend, "name");
@@ -122,7 +120,7 @@ static void judge_backend(struct judge *j, const struct value *ingress, const st
 	} else {
 		if (is_ours) {
 			judge_policies_of_backend(j, ingress, full);
-			judge_protocol(j, ingress, backend);
+			judge_protocol(j, ingress, options, backend);
 		}
 		return;
 	}
@@ -349,16 +347,20 @@ static void judge_class(struct judge *j, const struct value *ingress, bool is_ou
 static void judge_paths(struct judge *j, const struct value *ingress, bool is_ours,
 			struct value *owners)
 {
-	const size_t most = j->found.count + FINDINGS_OF_A_PART_MAX;
 	struct ingress_options options;
 	scoped_arena a = { 0 };
+	size_t most;
 
 	ingress_options_read(&a, ingress, &options);
+	judge_backend(j, ingress, &options, value_path(ingress, "spec.defaultBackend.service"),
+		      is_ours);
+	most = j->found.count + FINDINGS_OF_A_PART_MAX;
 	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
 		VALUE_FOR(path, value_path(rule, "http.paths")) {
 			if (j->found.count >= most)
 				return;
-			judge_backend(j, ingress, value_path(path, "backend.service"), is_ours);
+			judge_backend(j, ingress, &options, value_path(path, "backend.service"),
+				      is_ours);
 			if (!is_ours)
 				continue;
 			judge_rivalry(j, ingress, rule, path, owners);
@@ -391,7 +393,6 @@ static void judge_ingress(struct judge *j, const struct value *ingress, struct v
 
 	if (is_ours)
 		judge_guards(j, ingress);
-	judge_backend(j, ingress, value_path(ingress, "spec.defaultBackend.service"), is_ours);
 	judge_paths(j, ingress, is_ours, owners);
 	judge_certificates(j, ingress);
 	if (value_empty(value_path(ingress, "status.loadBalancer.ingress")))

@@ -88,6 +88,22 @@ TEST(health, needs_little_memory_for_large_objects)
 	CHECK_STR((const char *)wrong.data, "");
 }
 
+TEST(health, reads_the_annotations_of_an_ingress_not_for_each_path)
+{
+	scoped_arena a = { 0 };
+	const struct value facts = expand_facts(
+		&a, "objects: {ingresses: [{metadata: {namespace: s, name: i, annotations: "
+		    "{nginx.ingress.kubernetes.io/app-root: /~}, creationTimestamp: " OLD "}, "
+		    "spec: {ingressClassName: tripod, rules: [{http: {paths: [<{backend: {service: "
+		    "{name: x, port: {number: 80}}}},>]}}]}}], services: [{" X
+		    "spec: {ports: [{port: 80}]}}]}, machines: [{name: a, probes: [{type: "
+		    "protocol, target: 's/x:80', result: plain}]}]");
+	WORK(judgement, "test", NULL, NULL, NULL);
+
+	(void)health_judge(&a, &facts);
+	CHECK(work_thread.allocated < USED_MAX);
+}
+
 TEST(health, skips_only_what_is_set_aside)
 {
 	static const char *const cases[][2] = {
