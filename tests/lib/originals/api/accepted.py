@@ -68,7 +68,8 @@ CHANGED_SINCE_THE_JUDGE = {
         symptoms.resources_of_a_pod_can_be_resized, symptoms.empty_resources_of_a_pod_set_no_class],
     "Some subresources own no metadata": [symptoms.status_of_a_claim_owns_no_metadata, symptoms.ephemeral_containers_own_no_metadata],
     "Claims in the status of a pod have other rules": [symptoms.resource_maps_to_several_requests, symptoms.claims_outlast_a_status_without_them],
-    "Restart rules of init containers have other checks": [symptoms.sidecar_has_restart_rules, symptoms.restart_rules_need_a_policy],
+    "Restart rules of init containers have other checks": [
+        symptoms.sidecar_has_restart_rules, symptoms.restart_rules_need_a_policy, symptoms.only_declared_init_containers_restart],
     "A resize adds only CPU and memory": [symptoms.resize_adds_only_cpu_and_memory],
     "A ResourceSlice has either devices or counters": [
         symptoms.absent_devices_have_no_owner, symptoms.absent_devices_cannot_be_removed, symptoms.counters_have_slices_of_their_own],

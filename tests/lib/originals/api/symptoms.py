@@ -639,6 +639,15 @@ def restart_rules_need_a_policy(d):
             and all(reason == "FieldValueRequired" and values_at(d.theirs.content, f"{field}Rules") for field, reason in d.ours.causes))
 
 
+def only_declared_init_containers_restart(d):
+    """1.34 asks only the policy of the pod."""
+    place = r"^status\.initContainerStatuses\[(\d+)\]\.state$"
+    if not d.theirs.is_success or not only_refused_for(d.ours, place):
+        return False
+    names = {d.before["status"]["initContainerStatuses"][int(re.match(place, field)[1])]["name"] for field, _ in d.ours.causes}
+    return names.isdisjoint(values_at(d.before, "spec.initContainers.name"))
+
+
 def resize_adds_only_cpu_and_memory(d):
     """1.34 overlooks other resources if the container had no limits or no requests."""
     if subresource_of(d) != "resize" or not d.theirs.is_success or not only_refused_for(d.ours, r"^spec(\.initContainers\[\d+\])?$"):
