@@ -56,12 +56,13 @@ FAULTS_OF_KUBERNETES = {
     "Some answers show fields that an ExternalName cannot have": [
         symptoms.external_name_has_no_traffic_policy, symptoms.external_name_has_no_cluster_ips],
     "It takes the node ports of an ExternalName as allocated": [symptoms.node_port_of_an_external_name_is_allocated],
-    "It misses the schema of some selectable fields and rules": [symptoms.selectable_fields_find_their_schema, symptoms.rule_finds_its_schema],
+    "It misses the schema of some selectable fields and rules": [
+        symptoms.selectable_fields_find_their_schema, symptoms.rule_finds_its_schema, symptoms.rule_below_a_scalar_causes_no_panic],
 }
 
 # A judge of the version that Tripod serves would not need these.
 CHANGED_SINCE_THE_JUDGE = {
-    "An applied empty value stays": [symptoms.applied_empty_value_stays],
+    "An applied empty value stays": [symptoms.applied_empty_value_stays, symptoms.emptied_map_stays_for_its_owner],
     "Resources of a suspended Job can change": [symptoms.resources_of_a_suspended_job],
     "Pod-level resources have other defaults, and can be resized": [
         symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_outlast_an_update,

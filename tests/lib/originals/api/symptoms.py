@@ -536,6 +536,15 @@ def rule_finds_its_schema(d):
     return all(any(f"[{name}].additionalProperties." in field for name in arrays) for field, _ in d.theirs.causes)
 
 
+def rule_below_a_scalar_causes_no_panic(d):
+    """Kubernetes takes the type of additionalProperties from the values of their parent, and a scalar has none."""
+    def has_rule_below(schema):
+        return any("x-kubernetes-validations" in path for path, _ in trees.walk(trees.get(schema, "additionalProperties")))
+
+    return d.kind.name == "CustomResourceDefinition" and d.ours.is_success and d.theirs.status == 0 and any(
+        trees.get(schema, "type") not in ("object", "array") and has_rule_below(schema) for _, schema in trees.walk(d.ours.content))
+
+
 # ---- Symptoms of changes since 1.34 ----
 
 def applied_empty_value_stays(d):
@@ -551,6 +560,15 @@ def applied_empty_value_stays(d):
         return only_refused_for(d.theirs, rf"({names}|<nil>)$")
     dropped = [re.escape(str(path[-1])) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) != {}]
     return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
+
+
+def emptied_map_stays_for_its_owner(d):
+    """If an apply gives up the last field of a map that another manager owns, 1.34 removes the map too."""
+    if not is_apply(d) or not d.before or d.level != "object":
+        return False
+    owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
+    changed = [place for place in d.places if place[0] != ".metadata.generation"]
+    return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
 
 
 def resources_of_a_suspended_job(d):
