@@ -98,13 +98,13 @@ class Server(http.server.BaseHTTPRequestHandler):
 
     def read_body(self):
         """In chunks or whole. Large bodies are counted, not kept."""
-        kept, length = b"", 0
+        kept, length = bytearray(), 0
         if self.headers.get("Transfer-Encoding") == "chunked":
             while size := int(self.rfile.readline(), 16):
                 part = self.rfile.read(size)
                 self.rfile.readline()
                 length += size
-                kept = (kept + part)[:1 << 20]
+                kept += part[:(1 << 20) - len(kept)]
             self.rfile.readline()
         else:
             left = int(self.headers.get("Content-Length", 0))
@@ -112,8 +112,8 @@ class Server(http.server.BaseHTTPRequestHandler):
                 part = self.rfile.read(min(left, 65536))
                 left -= len(part)
                 length += len(part)
-                kept = (kept + part)[:1 << 20]
-        return kept, length
+                kept += part[:(1 << 20) - len(kept)]
+        return bytes(kept), length
 
     def watch(self, ns, query):
         """Always starts with the existing objects. With sendInitialEvents, clients wait for a bookmark after them."""
