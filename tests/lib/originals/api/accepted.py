@@ -24,7 +24,7 @@ DELIBERATE = {
     "An error of the stored object refuses no update": [
         symptoms.stored_error_refuses_no_update, symptoms.stored_family_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
-    "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
+    "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk, symptoms.husk_refuses_no_apply],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
     "The right to finalize a namespace is none to change its metadata": [symptoms.finalize_keeps_metadata],
     "A device plugin cannot block the status of a pod": [symptoms.health_of_devices_is_not_checked],

@@ -334,6 +334,17 @@ def apply_leaves_no_husk(d):
     return '"null"' in d.theirs.message and all(values_at(d.before, field) and not values_at(d.request.body, field) for field in fields)
 
 
+def husk_refuses_no_apply(d):
+    """Kubernetes misses the required fields of an object that the apply has given up as a whole."""
+    if not is_apply(d) or not d.before or statuses(d) != (200, 422):
+        return False
+    owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if is_applier(d, manager)}
+    missed = [field for field, reason in d.theirs.causes if reason == "FieldValueRequired"]
+    parents = {field.rpartition(".")[0] for field in missed}
+    return (missed and all(f".{field}" in owned for field in missed) and not any(any(values_at(d.request.body, p)) for p in parents)
+            and all(field in missed or any(p.startswith(field) for p in parents) for field, _ in d.theirs.causes))
+
+
 def strategic_patch_without_internal_error(d):
     """Kubernetes fails to merge into a map of lists or objects, or into a list with an item that is null or has no key."""
     return "strategic" in d.request.media and statuses(d) == (200, 500) and re.search(
