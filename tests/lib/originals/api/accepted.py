@@ -24,7 +24,7 @@ DELIBERATE = {
     "An error of the stored object refuses no update": [
         symptoms.stored_error_refuses_no_update, symptoms.stored_family_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
-    "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk],
+    "An apply removes the map whose last field it gives up": [symptoms.apply_leaves_no_husk, symptoms.husk_refuses_no_apply],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
     "The right to finalize a namespace is none to change its metadata": [symptoms.finalize_keeps_metadata],
     "A device plugin cannot block the status of a pod": [symptoms.health_of_devices_is_not_checked],
@@ -56,12 +56,13 @@ FAULTS_OF_KUBERNETES = {
     "Some answers show fields that an ExternalName cannot have": [
         symptoms.external_name_has_no_traffic_policy, symptoms.external_name_has_no_cluster_ips],
     "It takes the node ports of an ExternalName as allocated": [symptoms.node_port_of_an_external_name_is_allocated],
-    "It misses the schema of some selectable fields and rules": [symptoms.selectable_fields_find_their_schema, symptoms.rule_finds_its_schema],
+    "It misses the schema of some selectable fields and rules": [
+        symptoms.selectable_fields_find_their_schema, symptoms.rule_finds_its_schema, symptoms.rule_below_a_scalar_causes_no_panic],
 }
 
 # A judge of the version that Tripod serves would not need these.
 CHANGED_SINCE_THE_JUDGE = {
-    "An applied empty value stays": [symptoms.applied_empty_value_stays],
+    "An applied empty value stays": [symptoms.applied_empty_value_stays, symptoms.emptied_map_stays_for_its_owner],
     "Resources of a suspended Job can change": [symptoms.resources_of_a_suspended_job],
     "Pod-level resources have other defaults, and can be resized": [
         symptoms.resources_of_a_pod_get_later_defaults, symptoms.resources_of_a_pod_outlast_an_update,
