@@ -6,7 +6,6 @@
  */
 #include "health/judge.h"
 
-#include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
 #include "base/cause/cause.h"
 #include "health/attribution.h"
@@ -188,14 +187,20 @@ bool judge_is_within(const struct judge *j, const struct value *v, const char *p
 	return !value_empty(value_path(v, path)) && judge_age_ms(j, v, path) < ms;
 }
 
+const struct selector *judge_read_selector(struct arena *a, const struct value *selector)
+{
+	const struct value everything = value_object();
+	struct selector *parsed = NULL;
+	scoped_err struct err *e = selector_of_guard(a, selector ?: &everything, &parsed);
+
+	return e == NULL ? parsed : NULL;
+}
+
 bool judge_selects(const struct judge *j, const struct value *selector, const struct value *object)
 {
 	scoped_arena a = { 0 };
-	const struct value everything = value_object();
-	struct selector *parsed = NULL;
-	scoped_err struct err *e = selector_of_guard(&a, selector ?: &everything, &parsed);
 
-	return e != NULL || selector_match_labels(parsed, metadata_labels(object));
+	return selector_match_labels(judge_read_selector(&a, selector), metadata_labels(object));
 }
 
 bool judge_has_labels(const struct value *wanted, const struct value *labels)

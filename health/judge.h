@@ -5,6 +5,7 @@
 
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/selector.h"
 #include "base/crash/work.h"
 #include "health/health.h"
 #include "health/examine/plan.h"
@@ -136,6 +137,8 @@ bool judge_is_settled(const struct judge *j, const struct value *object); /* By 
 bool judge_is_within(const struct judge *j, const struct value *v, const char *path, int64_t ms);
 /* A selector that cannot be read matches everything. */
 bool judge_selects(const struct judge *j, const struct value *selector, const struct value *object);
+/* For selector_match_labels with many objects; it then gives the results of judge_selects. */
+const struct selector *judge_read_selector(struct arena *a, const struct value *selector);
 bool judge_has_labels(const struct value *wanted, const struct value *labels);
 bool judge_probe_failed(const struct value *probe);
 const struct value *judge_find_probe(const struct value *machine, const char *type,

@@ -270,13 +270,16 @@ static const struct value *find_rival(const struct judge *j, const struct value 
 {
 	const char *ns = metadata_namespace(j->a, budget);
 	const struct value *selector = value_path(budget, "spec.selector");
+	const struct selector *parsed;
+	scoped_arena a = { 0 };
 
 	if (selector == NULL || value_count(judge_list_in(j, "poddisruptionbudgets", ns)) < 2)
 		return NULL;
+	parsed = judge_read_selector(&a, selector);
 	VALUE_FOR(pod, judge_list_in(j, "pods", ns)) {
 		if (!judge_may_compare(j, selector))
 			return NULL;
-		if (!judge_selects(j, selector, pod))
+		if (!selector_match_labels(parsed, metadata_labels(pod)))
 			continue;
 		VALUE_FOR(other, judge_list_in(j, "poddisruptionbudgets", ns))
 			if (!bytes_eq(metadata_name_bytes(other), metadata_name_bytes(budget)) &&
