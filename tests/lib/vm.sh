@@ -24,6 +24,7 @@ else
 	vm_parameters+=' norandmaps init_on_alloc=0 cryptomgr.notests'
 	vm_parameters+=' rodata=off nowatchdog randomize_kstack_offset=off hardened_usercopy=off transparent_hugepage=madvise'
 	# The guest reads this machine's TSC. On a busy machine it may measure a wrong frequency, and then its timeouts expire early.
+	# BogoMIPS are twice the frequency in MHz.
 	vm_parameters+=$(awk '$1 == "bogomips" { printf " tsc_early_khz=%d", $3 * 500; exit }' /proc/cpuinfo)
 fi
 
