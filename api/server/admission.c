@@ -35,6 +35,7 @@ static const struct {
 	  FIXED },
 	{ { "DeviceAccess", NULL, device_access_validate },
 	  FIXED }, /* Validation, in Kubernetes. */
+	{ { "PolicyParamAccess", NULL, policy_param_access_validate }, FIXED }, /* Likewise. */
 	{ { "NamespaceExists", NULL, namespace_exists_validate }, OFF },
 	{ { "LimitPodHardAntiAffinityTopology", NULL, anti_affinity_validate }, OFF },
 	{ { "LimitRanger", limit_ranger_mutate, limit_ranger_validate }, ON },

@@ -8,6 +8,7 @@ api_server_librest_a_SOURCES = \
 	api/server/policy/policy_evaluate.c \
 	api/server/policy/policy_match.c \
 	api/server/policy/mutating.c \
+	api/server/policy/param_access.c \
 	api/server/policy/params.c \
 	api/server/policy/policy_set.c \
 	api/server/policy/validating.c \

@@ -195,8 +195,9 @@ bool policy_binding_matches(struct admission *ad, const struct policy_binding *b
 /* Policies and webhooks are exempt from all but static ones, so that they can be repaired. (policy_match.c) */
 bool policy_is_exempt(const struct admission *ad);
 
-/* ---- admission plugins ---- (validating.c, mutating.c) */
+/* ---- admission plugins ---- (param_access.c, validating.c, mutating.c) */
 
+struct err *policy_param_access_validate(struct admission *ad) MUST_CHECK;
 struct err *validating_policies_validate(struct admission *ad) MUST_CHECK;
 /* again: reinvocation after other plugins changed the object; runs only policies with
  * reinvocationPolicy IfNeeded. */
