@@ -192,7 +192,10 @@ static bool allows_type(const struct structural *s, enum json_type t)
 	return (enum json_type)s->type == t;
 }
 
-/* Only string formats count; int32 and others are ignored (StripUnsupportedFormatsPostProcess). */
+/*
+ * Only formats of strings count. Kubernetes checks int32 and float since 1.36, but that would fail
+ * working clients: many definitions call an unsigned number int32, such as the AS numbers of MetalLB.
+ */
 static const char *format_of(const struct structural *s)
 {
 	bool is_text = !s->int_or_string && (s->type == JSON_ANY || s->type == JSON_STRING);

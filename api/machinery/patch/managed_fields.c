@@ -40,7 +40,6 @@ static const struct {
 	{ "", "Pod", "metadata.ownerReferences" },
 	{ "", "Pod", "metadata.deletionTimestamp" },
 	{ "admissionregistration.k8s.io", "ValidatingAdmissionPolicy", "metadata" },
-	{ "apiextensions.k8s.io", "CustomResourceDefinition", "metadata" },
 	{ "apiregistration.k8s.io", "APIService", "metadata" },
 	{ "apps", "Deployment", "metadata.labels" },
 	{ "flowcontrol.apiserver.k8s.io", "FlowSchema", "metadata" },

@@ -10,6 +10,7 @@
  * are tried in this order. If none allows the request, the error of the first applicable one is
  * returned.
  */
+#include "api/machinery/text_format.h"
 #include "api/server/auth/auth.h"
 #include "base/encoding.h"
 
@@ -197,6 +198,21 @@ static struct err *check_groups(const struct impersonation *run)
 }
 
 /* Keys must be lower-case paths with a domain prefix; values must not be empty. */
+/* A DNS subdomain, a slash, and the characters of a URL's path, all in lower case. */
+static bool is_extra_key(struct bytes key)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789/-._~%!$&'()*+,;=:";
+	const uint8_t *slash = memchr(key.data, '/', key.len), *end = key.data + key.len;
+
+	if (slash == NULL || slash + 1 == end)
+		return false;
+	for (const uint8_t *s = slash + 1; s < end; s++) {
+		if (memchr(allowed, *s, sizeof(allowed) - 1) == NULL)
+			return false;
+	}
+	return format_ok(FORMAT_DNS1123_SUBDOMAIN, BYTES(key.data, (size_t)(slash - key.data)));
+}
+
 static const char *extra_problem(const struct value *extra)
 {
 	for (size_t i = 0; i < value_member_count(extra); i++) {
@@ -209,9 +225,9 @@ static const char *extra_problem(const struct value *extra)
 				return "impersonating the empty string value in extra is not "
 				       "allowed";
 		}
-		if (memchr(m->key, '/', m->key_len) == NULL)
+		if (!is_extra_key(member_key(m)))
 			return "impersonating an invalid key in extra is not allowed: it must be a "
-			       "domain-prefixed path (such as \"acme.io/foo\")";
+			       "domain-prefixed path in lower case (such as \"acme.io/foo\")";
 	}
 	return NULL;
 }

@@ -162,13 +162,31 @@ static bool is_variable_name(const char *name)
 	       !text_in(BYTES_STR(name), keywords);
 }
 
+/* The place of a name among the sorted variables. As in Kubernetes, the last of one name counts. */
+static size_t place_variable(struct compiler *c, const char *name)
+{
+	struct policy *p = c->policy;
+	size_t at = 0;
+
+	while (at < p->variable_count && strcmp(c->fields[at].name, name) < 0)
+		at++;
+	if (at < p->variable_count && strcmp(c->fields[at].name, name) == 0)
+		return at;
+	for (size_t i = p->variable_count; i > at; i--) {
+		c->fields[i] = c->fields[i - 1];
+		p->variable_programs[i] = p->variable_programs[i - 1];
+	}
+	c->variables->field_count = ++p->variable_count;
+	return at;
+}
+
 static void add_variable(struct compiler *c, const struct value *v, const char *path)
 {
 	struct policy *p = c->policy;
 	const char *name = value_get_cstr(p->arena, v, "name"),
 		   *text = value_get_cstr(p->arena, v, "expression");
-	size_t at = p->variable_count;
 	struct cel_program *program;
+	size_t at;
 
 	if (c->errors != NULL && name[0] == '\0')
 		field_required(c->errors, path_child(c->errors->arena, path, "name"),
@@ -187,16 +205,11 @@ static void add_variable(struct compiler *c, const struct value *v, const char *
 	 * not reported as errors. */
 	if (program == NULL && c->types == NULL && c->errors == NULL)
 		return;
-	while (at > 0 && strcmp(c->fields[at - 1].name, name) > 0) {
-		c->fields[at] = c->fields[at - 1];
-		p->variable_programs[at] = p->variable_programs[at - 1];
-		at--;
-	}
+	at = place_variable(c, name);
 	c->fields[at] =
 		(struct cel_field){ name, name,
 				    program == NULL ? &cel_dyn : cel_program_type(program) };
 	p->variable_programs[at] = program;
-	c->variables->field_count = ++p->variable_count;
 }
 
 static void add_variables(struct compiler *c, const struct value *list)

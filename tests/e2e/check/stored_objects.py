@@ -66,7 +66,8 @@ def owned(answer, manager="user"):
 
 def check_custom_objects():
     fields = {"map": {"type": "object", "additionalProperties": {"type": "string"}}, "free": FREE, "size": {"type": "integer"}, "port": {"x-kubernetes-int-or-string": True},
-              "inner": {**FREE, "x-kubernetes-embedded-resource": True}, "bare": {"type": "object"}, "ratio": {"type": "number", "multipleOf": 0.5}}
+              "inner": {**FREE, "x-kubernetes-embedded-resource": True}, "bare": {"type": "object"}, "ratio": {"type": "number", "multipleOf": 0.5},
+              "asn": {"type": "integer", "format": "int32", "maximum": 2**32 - 1}}
     spec = {"type": "object", "properties": fields, "x-kubernetes-validations": [{"rule": "true"}]}
     version = {"served": True, "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec, "status": FREE}}},
                "subresources": {"status": {}, "scale": {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}}}
@@ -75,6 +76,8 @@ def check_custom_objects():
     definition = create("apiextensions.k8s.io/v1", "CustomResourceDefinition", False, "things.stored.test", spec={
         "group": "stored.test", "scope": "Namespaced", "names": {"kind": "Thing", "plural": "things"}, "versions": versions})
     refuses("empty_category", definition.patch(spec={"names": {"categories": [""]}}), "spec.names.categories[0]")
+    labeled = definition.apply({"labels": {"a": "b"}}, "/status", manager="labeler")
+    check("status_of_a_definition_owns_its_labels", owned(labeled, "labeler") == [{"f:metadata": {"f:labels": {"f:a": {}}}}], labeled.body)
     schema = {"type": "object", "properties": {"a": {"type": "array", "items": {"type": "string", "unknown": 1}}}}
     strict = definition.patch("?fieldValidation=Strict&dryRun=All", spec={"versions": [{**versions[0], "schema": {"openAPIV3Schema": schema}}]})
     stores("items_of_a_schema_are_not_strict", strict, "spec.versions.0.schema.openAPIV3Schema.properties.a.items", {"type": "string"})
@@ -93,6 +96,7 @@ def check_custom_objects():
 
     thing = create("stored.test/v1", "Thing", spec={"map": {"a": "b"}})
     stores("apply_keeps_a_map_that_it_empties", thing.apply(spec={"map": {}}), "spec", {"map": {}})
+    stores("int32_may_be_unsigned", thing.patch("?dryRun=All", spec={"asn": 4200000000}), "spec.asn", 4200000000)
     stores("whole_number_is_a_multiple", thing.patch(spec={"ratio": 1.0}), "spec.ratio", 1)
     refuses("whole_number_hides_no_error", thing.patch(spec={"ratio": 2.0, "size": "a"}), "spec.size")
     refuses("applied_list_for_a_port", thing.apply(spec={"port": [1]}), "spec.port")
@@ -247,6 +251,10 @@ def check_pod_specs():
     claims = [{"name": "a", "resourceClaimName": "a"}]
     mirror = {"metadata": {"annotations": {"kubernetes.io/config.mirror": "a"}}, "spec": {**POD, "nodeName": "a", "resourceClaims": claims}}
     stores("template_is_no_static_pod", Object("v1", "PodTemplate").apply(template=mirror), "template.spec.resourceClaims", claims)
+    initial = {"name": "i", "image": "a", "resizePolicy": [{"resourceName": "cpu", "restartPolicy": "RestartContainer"}]}
+    template = create("v1", "PodTemplate", template={"spec": {**POD, "initContainers": [{**initial, "restartPolicy": "Always"}]}})
+    refuses("former_sidecar_does_not_restart_on_resize", template.patch(template={"spec": {"initContainers": [initial]}}),
+            "template.spec.initContainers[0].resizePolicy[0].restartPolicy")
 
 
 def check_overhead():
@@ -290,6 +298,13 @@ def check_workloads():
     stores("resumed_job_starts_anew", job.patch("/status", status=resumed), "status.startTime", resumed["startTime"])
     cron = create("batch/v1", "CronJob", spec={"schedule": "@daily", "suspend": True, "jobTemplate": {"spec": spec}})
     refuses("empty_time_zone", cron.patch(spec={"timeZone": ""}), "spec.timeZone")
+    job = create("batch/v1", "Job", spec={**spec, "suspend": True})
+    stores("suspended_job_takes_any_metadata", job.patch(spec={"template": {"metadata": {"name": "a"}}}), "spec.template.metadata.name", "a")
+    moved = {"template": {"spec": {"nodeSelector": {"a": "b"}}}}
+    stores("suspended_job_moves", job.patch("?dryRun=All", spec=moved), "spec.template.spec.nodeSelector.a", "b")
+    refuses("suspended_job_keeps_its_host_name", job.patch(spec={"template": {"spec": {"hostname": "a"}}}), "spec.template.spec")
+    must(job.patch("/status", status={"active": 1}))
+    refuses("job_with_active_pods_does_not_move", job.patch(spec=moved), "spec.template")
 
 
 def check_autoscalers():
@@ -370,6 +385,10 @@ def check_policies():
     policy["spec"] = {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": "true", "message": "a\n"}]}
     stores("message_ends_with_a_newline", api.request("POST", f"/apis/{binding.version}/validatingadmissionpolicies?dryRun=All", policy),
            "spec.validations.0.message", "a\n")
+    variables = [{"name": name, "expression": text} for name, text in (("v", "'b'"), ("a", "1"), ("v", "1"))]
+    policy["spec"].update(variables=variables, validations=[{"expression": "variables.v == 1"}])
+    stores("last_variable_of_a_name_counts", api.request("POST", f"/apis/{binding.version}/validatingadmissionpolicies?dryRun=All", policy),
+           "spec.variables", variables)
 
 
 def check_approvals():
@@ -380,6 +399,15 @@ def check_approvals():
     stores("approval_removes_the_last_condition", request.patch("/approval", status=None), "status.conditions", None)
     must(request.patch("/approval", status={"conditions": [{"type": "Denied", "status": "True"}]}))
     refuses("approval_removes_no_decision", request.patch("/approval", status=None), "status.conditions")
+
+
+def check_devices():
+    selector = {"nodeSelectorTerms": [{"matchExpressions": [{"key": key, "operator": "Exists"}]} for key in "ab"]}
+    pool = {"driver": "a.test", "pool": {"name": "a", "resourceSliceCount": 1}}
+    devices = Object("resource.k8s.io/v1", "ResourceSlice", False)
+    refuses("slice_has_one_term", devices.apply(spec={**pool, "nodeSelector": selector}), "spec.nodeSelector.nodeSelectorTerms")
+    stores("device_has_several_terms", devices.apply(spec={**pool, "perDeviceNodeSelection": True, "devices": [{"name": "a", "nodeSelector": selector}]}),
+           "spec.devices.0.nodeSelector", selector)
 
 
 def check_storage():
@@ -411,6 +439,6 @@ def check_storage():
 
 
 for part in (check_custom_objects, check_owners, check_metadata, check_pods, check_pod_specs, check_overhead, check_bindings, check_workloads,
-             check_autoscalers, check_autoscaler_versions, check_services, check_policies, check_approvals, check_storage):
+             check_autoscalers, check_autoscaler_versions, check_services, check_policies, check_approvals, check_devices, check_storage):
     part()
 sys.exit(exit_status())

@@ -359,6 +359,12 @@ TEST(strategy_corners, seldom_used_fields_are_checked)
 		  "status.devices[0].networkData.ips[1]: Invalid value: \"a\": must be an address "
 		  "with the length of its prefix, such as 192.0.2.1/24",
 		  "status" },
+		{ "resource.k8s.io/v1 ResourceClaim", "{status: {" ALLOCATED "}}",
+		  "{status: {" ALLOCATED ", devices: [{driver: a.test, pool: a, device: a, "
+		  "networkData: {ips: ['2001:db8::1/64', '2001:DB8::2/64']}}]}}",
+		  "status.devices[0].networkData.ips[1]: Invalid value: \"2001:DB8::2/64\": must "
+		  "be in canonical form (\"2001:db8::2/64\")",
+		  "status" },
 		{ "storage.k8s.io/v1 VolumeAttachment", NULL,
 		  "{spec: {attacher: a, nodeName: a, source: {inlineVolumeSpec: {accessModes: "
 		  "[ReadWriteOnce], csi: {driver: a, volumeHandle: a}, nodeAffinity: {}}}}}",

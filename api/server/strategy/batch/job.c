@@ -153,35 +153,12 @@ static bool is_suspended(const struct value *job)
 {
 	const struct value *conditions = value_path(job, "status.conditions");
 
-	if (!value_true(value_path(job, "spec.suspend")))
+	if (!value_true(value_path(job, "spec.suspend")) ||
+	    value_integer(value_path(job, "status.active")) != 0)
 		return false;
 	return value_path(job, "status.startTime") == NULL ||
 	       value_is(value_get(list_find(conditions, "type", BYTES_STR("Suspended")), "status"),
 			"True");
-}
-
-/* The old template with the scheduling fields of the new one: they are mutable while the Job is
- * suspended. */
-static struct value template_with_scheduling(struct arena *a, const struct value *old,
-					     const struct value *pod_template)
-{
-	static const char *const of_spec[] = { "nodeSelector", "tolerations", "schedulingGates" };
-	struct value copy = value_copy(a, old), *meta = value_need_object(a, &copy, "metadata"),
-		     *spec = value_need_object(a, &copy, "spec");
-	const struct value *affinity = value_path(pod_template, "spec.affinity");
-	struct value *old_affinity = value_get(spec, "affinity");
-
-	value_take(a, meta, value_get(pod_template, "metadata"), "labels");
-	value_take(a, meta, value_get(pod_template, "metadata"), "annotations");
-	for (size_t i = 0; i < ARRAY_SIZE(of_spec); i++)
-		value_take(a, spec, value_get(pod_template, "spec"), of_spec[i]);
-	if (affinity != NULL || old_affinity != NULL) {
-		old_affinity = value_need_object(a, spec, "affinity");
-		value_take(a, old_affinity, affinity, "nodeAffinity");
-		if (affinity == NULL && value_count(old_affinity) == 0)
-			value_remove(spec, "affinity");
-	}
-	return copy;
 }
 
 static void copy_resources(struct arena *a, struct value *spec, const struct value *from,
@@ -194,23 +171,41 @@ static void copy_resources(struct arena *a, struct value *spec, const struct val
 			   "resources");
 }
 
+/* The old spec of the pods, with those fields of the new one that a suspended Job may change. */
+static struct value with_mutable_fields(struct arena *a, const struct value *old,
+					const struct value *spec)
+{
+	static const char *const names[] = { "nodeSelector", "tolerations", "schedulingGates" };
+	struct value copy = old != NULL ? value_copy(a, old) : value_object();
+	const struct value *affinity = value_get(spec, "affinity");
+	struct value *old_affinity = value_need_object(a, &copy, "affinity");
+
+	value_take(a, old_affinity, affinity, "nodeAffinity");
+	if (affinity == NULL && value_count(old_affinity) == 0)
+		value_remove(&copy, "affinity");
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		value_take(a, &copy, spec, names[i]);
+	copy_resources(a, &copy, spec, "containers");
+	copy_resources(a, &copy, spec, "initContainers");
+	return copy;
+}
+
 static void check_template_change(struct field_errors *e, const struct value *object,
 				  const struct value *old)
 {
 	const struct value *pod_template = value_path(object, "spec.template"),
-			   *before = value_path(old, "spec.template");
+			   *before = value_path(old, "spec.template"),
+			   *spec = value_get(pod_template, "spec");
 	struct value wanted;
 
-	if (is_suspended(old)) {
-		wanted = template_with_scheduling(e->arena, before, pod_template);
-		copy_resources(e->arena, value_need_object(e->arena, &wanted, "spec"),
-			       value_get(pod_template, "spec"), "containers");
-		copy_resources(e->arena, value_need_object(e->arena, &wanted, "spec"),
-			       value_get(pod_template, "spec"), "initContainers");
-		before = &wanted;
+	if (!is_suspended(old)) {
+		check_immutable_object(e, ROOT("spec.template"), K8S_CORE_V1_POD_TEMPLATE_SPEC,
+				       true, pod_template, before);
+		return;
 	}
-	check_immutable_object(e, ROOT("spec.template"), K8S_CORE_V1_POD_TEMPLATE_SPEC, true,
-			       pod_template, before);
+	wanted = with_mutable_fields(e->arena, value_get(before, "spec"), spec);
+	check_immutable_object(e, ROOT("spec.template.spec"), K8S_CORE_V1_POD_SPEC, true, spec,
+			       &wanted);
 }
 
 static void check_completions(struct field_errors *e, const struct value *spec,

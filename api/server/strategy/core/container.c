@@ -203,24 +203,31 @@ static void check_regular(struct pod_check *c, const struct field_path *p)
 				 &ports);
 }
 
-static bool had_restart_on_resize(const struct pod_check *c, const struct value *name)
+static bool is_sidecar(const struct value *container)
 {
-	const struct value *old = list_seek(c->e, value_get(c->old_spec, "initContainers"), "name",
-					    value_bytes(name));
+	return value_is(value_get(container, "restartPolicy"), "Always");
+}
 
-	return list_seek(c->e, value_get(old, "resizePolicy"), "restartPolicy",
-			 BYTES_STR("RestartContainer")) != NULL;
+/* Whether an init container that is no sidecar has the resize policy RestartContainer. */
+static bool has_restart_on_resize(const struct value *spec)
+{
+	VALUE_FOR(container, value_get(spec, "initContainers"))
+		if (!is_sidecar(container) &&
+		    list_find(value_get(container, "resizePolicy"), "restartPolicy",
+			      BYTES_STR("RestartContainer")) != NULL)
+			return true;
+	return false;
 }
 
 static void check_init(struct pod_check *c, const struct field_path *p)
 {
 	const struct value *list = value_get(c->spec, "initContainers");
+	const bool allows_restart = has_restart_on_resize(c->old_spec);
 
 	for (EACH(i, list)) {
 		const struct value *container = value_at(list, i),
 				   *name = value_get(container, "name");
 		const struct value *resize = value_get(container, "resizePolicy");
-		bool sidecar = value_is(value_get(container, "restartPolicy"), "Always");
 		struct value ports = value_object();
 
 		check_container(c, AT(p, i), container);
@@ -230,7 +237,7 @@ static void check_init(struct pod_check *c, const struct field_path *p)
 			bad_duplicate(c->e, IN(AT(p, i), "name"), name);
 		check_host_ports(c->e, IN(AT(p, 0), "ports"), value_get(container, "ports"),
 				 &ports);
-		if (sidecar) {
+		if (is_sidecar(container)) {
 			check_hooks(c, AT(p, i), container);
 			continue;
 		}
@@ -238,8 +245,7 @@ static void check_init(struct pod_check *c, const struct field_path *p)
 			check_forbidden(
 				c->e, AT(p, i), container, hooks[j],
 				"may not be set for init containers without restartPolicy=Always");
-		for (size_t j = 0; j < value_count(resize) && !had_restart_on_resize(c, name);
-		     j++) {
+		for (size_t j = 0; j < value_count(resize) && !allows_restart; j++) {
 			const struct value *policy =
 				value_get(value_at(resize, j), "restartPolicy");
 

@@ -106,10 +106,16 @@ static void check_interface_address(struct field_errors *e, const struct field_p
 				    struct bytes text)
 {
 	struct cidr parsed;
+	const char *canonical;
 
-	if (!cidr_parse_sloppy(text, &parsed))
+	if (!cidr_parse_sloppy(text, &parsed)) {
 		bad_text(e, p, text,
 			 "must be an address with the length of its prefix, such as 192.0.2.1/24");
+		return;
+	}
+	canonical = arena_cidr_text(e->arena, &parsed);
+	if (!bytes_eq_str(text, canonical))
+		bad_text(e, p, text, "must be in canonical form (\"%s\")", canonical);
 }
 
 static void check_network(struct field_errors *e, const struct field_path *p, const struct value *v)

@@ -79,8 +79,7 @@ static void check_nodes(struct field_errors *e, const struct field_path *p, cons
 			const char *empty_name, struct selection *s)
 {
 	const struct value *name = value_get(v, "nodeName"),
-			   *selector = value_get(v, "nodeSelector"),
-			   *terms = value_get(selector, "nodeSelectorTerms");
+			   *selector = value_get(v, "nodeSelector");
 
 	if (name != NULL && value_empty(name)) {
 		bad_value(e, IN(p, "nodeName"), name, "%s", empty_name);
@@ -91,11 +90,6 @@ static void check_nodes(struct field_errors *e, const struct field_path *p, cons
 	if (selector != NULL) {
 		selected_by(s, "nodeSelector");
 		check_node_selector(e, IN(p, "nodeSelector"), selector);
-		/* A single term allows merging the selectors of several slices. */
-		if (value_count(terms) != 1)
-			bad_object(e, IN(IN(p, "nodeSelector"), "nodeSelectorTerms"),
-				   K8S_CORE_V1_NODE_SELECTOR_TERM, true, terms,
-				   "must have exactly one node selector term");
 	}
 	check_true(e, p, v, "allNodes", s);
 }
@@ -374,7 +368,9 @@ static void check_devices(struct field_errors *e, const struct field_path *p,
 static void check_spec(struct field_errors *e, const struct value *spec, const struct value *old)
 {
 	static const char *const fixed[] = { "driver", "nodeName" };
-	const struct value *counters = value_get(spec, "sharedCounters");
+	const struct value *counters = value_get(spec, "sharedCounters"),
+			   *selector = value_get(spec, "nodeSelector"),
+			   *terms = value_get(selector, "nodeSelectorTerms");
 	const struct field_path *p = ROOT("spec");
 	struct selection s = { 0 };
 
@@ -387,6 +383,11 @@ static void check_spec(struct field_errors *e, const struct value *spec, const s
 		check_immutable_text(e, IN(p, fixed[i]), value_get(spec, fixed[i]),
 				     value_get(old, fixed[i]));
 	check_nodes(e, p, spec, "must be either unset or set to a non-empty string", &s);
+	/* A single term allows merging the selectors of several slices. */
+	if (selector != NULL && value_count(terms) != 1)
+		bad_object(e, IN(IN(p, "nodeSelector"), "nodeSelectorTerms"),
+			   K8S_CORE_V1_NODE_SELECTOR_TERM, true, terms,
+			   "must have exactly one node selector term");
 	check_true(e, p, spec, "perDeviceNodeSelection", &s);
 	check_one_selection(e, p, &s,
 			    "exactly one of `nodeName`, `nodeSelector`, `allNodes`, "
