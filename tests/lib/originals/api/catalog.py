@@ -14,7 +14,7 @@ import trees
 import yaml
 from schemas import WORDS, Schemas
 from script import until_ok
-from servers import MERGE, Request
+from servers import JUDGE_MINOR, MERGE, Request
 
 HERE = os.path.dirname(__file__)
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -25,7 +25,8 @@ NAMESPACE = "fz"
 NODES = [word for word in WORDS if re.fullmatch(r"[a-z0-9]{1,64}(\.[a-z0-9]+)*", word)]
 NODE_STATUS = {"capacity": {"cpu": "1M", "memory": "1Pi"}}
 # The servers themselves act on these kinds, at times of their own. So one object of each stands, and writes are dry runs.
-STANDING = {"APIService", "CustomResourceDefinition", "FlowSchema", "ServiceCIDR", "ValidatingAdmissionPolicy"}
+STANDING = {"APIService", "CustomResourceDefinition", "FlowSchema", "MutatingAdmissionPolicy", "ServiceCIDR", "ValidatingAdmissionPolicy"}
+SERVED_SINCE_MINOR = {"MutatingAdmissionPolicy": 36, "MutatingAdmissionPolicyBinding": 36}
 WEIGHTS = {"Pod": 10, "Thing": 8, "Service": 5, "Job": 3, "CustomResourceDefinition": 2, "HorizontalPodAutoscaler": 3,
            "PersistentVolume": 2, "PersistentVolumeClaim": 2, "ResourceClaim": 2, "ResourceSlice": 2, "Event": 2, "StatefulSet": 2}
 PUBLISHED_BYTES_MAX = 20000
@@ -60,7 +61,7 @@ def read_own():
         example.setdefault("metadata", {})
         if example["kind"] == "CertificateSigningRequest":
             example["spec"]["request"] = base64.b64encode(signing_request).decode()
-    return examples
+    return [example for example in examples if SERVED_SINCE_MINOR.get(example["kind"], 0) <= JUDGE_MINOR]
 
 
 def read_published(directory):

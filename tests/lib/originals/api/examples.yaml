@@ -222,3 +222,39 @@
     nodeName: a
     pool: {name: a, generation: 1, resourceSliceCount: 1}
     devices: [{name: a, attributes: {a: {int: 1}, b: {version: 1.0.0}}, capacity: {c: {value: 1Gi}}}]
+- apiVersion: resource.k8s.io/v1
+  kind: ResourceSlice
+  spec:
+    driver: a.test
+    perDeviceNodeSelection: true
+    pool: {name: a, generation: 1, resourceSliceCount: 2}
+    devices:
+    - name: a
+      nodeSelector: {nodeSelectorTerms: [{matchExpressions: [{key: a, operator: Exists}]}]}
+      taints: [{key: a, effect: NoSchedule}]
+      bindingConditions: [A]
+      bindingFailureConditions: [B]
+    - name: b
+      allNodes: true
+      allowMultipleAllocations: true
+      capacity:
+        a: {value: "10", requestPolicy: {default: "1", validValues: ["1", "2"]}}
+        b: {value: "10", requestPolicy: {default: "2", validRange: {min: "2", max: "8", step: "2"}}}
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: MutatingAdmissionPolicy
+  metadata: {name: standing}
+  spec:
+    reinvocationPolicy: Never
+    paramKind: {apiVersion: v1, kind: ConfigMap}
+    matchConstraints: {resourceRules: [{apiGroups: [absent.test], apiVersions: [v1], operations: [CREATE], resources: [a]}]}
+    matchConditions: [{name: a, expression: "true"}]
+    variables: [{name: a, expression: "'b'"}]
+    mutations:
+    - {patchType: ApplyConfiguration, applyConfiguration: {expression: "Object{spec: Object.spec{a: variables.a}}"}}
+    - {patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/a', value: 1}]"}}
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: MutatingAdmissionPolicyBinding
+  spec:
+    policyName: absent
+    paramRef: {name: a, parameterNotFoundAction: Deny}
+    matchResources: {resourceRules: [{apiGroups: [absent.test], apiVersions: [v1], operations: [CREATE], resources: [a]}]}

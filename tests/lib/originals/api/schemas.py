@@ -21,6 +21,8 @@ SCALARS = {
 }
 FREE_FORMS = [{"a": "b"}, {"a": {"b": 1}}, {"a": [{"b": None}, 1.5]}, {}, "a", 1, [1]]
 SET_BY_SERVERS = {"uid", "resourceVersion", "managedFields", "creationTimestamp", "deletionTimestamp", "selfLink"}
+# Alpha fields of 1.36 that 1.37 has replaced. Their feature is off.
+REPLACED = {"nodeAllocatableResourceClaimStatuses", "nodeAllocatableResourceMappings"}
 DEPTH_MAX = 6
 
 
@@ -66,7 +68,7 @@ class Schemas:
 
     def invent_member(self, chance, schema, present, depth=0):
         """The name and value of a further member of an object."""
-        names = [name for name in schema.get("properties", ()) if name not in present and name not in SET_BY_SERVERS]
+        names = [name for name in schema.get("properties", ()) if name not in present and name not in SET_BY_SERVERS and name not in REPLACED]
         known = [member for example in self.examples.get(id(schema), ()) for member in trees.children(example)]
         if not names and known and chance.random() < 0.7:
             return trees.copy(chance.choice(known))

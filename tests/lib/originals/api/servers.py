@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import json
 import os
+import re
 import socket
 import ssl
 import subprocess
@@ -16,6 +17,8 @@ MERGE = "application/merge-patch+json"
 TIMEOUT_S = 120
 KUBERNETES_PORT = 7443
 ETCD = "http://127.0.0.1:7379"
+JUDGE = os.environ["KUBE_APISERVER"]
+JUDGE_MINOR = int(re.search(r"v1\.(\d+)", subprocess.check_output([JUDGE, "--version"], text=True))[1])
 # Off in Kubernetes 1.34, and on in the version that Tripod serves.
 GATES = """ClusterTrustBundle ClusterTrustBundleProjection ContainerRestartRules DRAConsumableCapacity DRADeviceBindingConditions
     DRADeviceTaints DRAExtendedResource DRAPartitionableDevices DeploymentReplicaSetTerminatingReplicas EnvFiles
@@ -23,7 +26,11 @@ GATES = """ClusterTrustBundle ClusterTrustBundleProjection ContainerRestartRules
     PodCertificateRequest RelaxedServiceNameValidation ResourceHealthStatus StrictIPCIDRValidation
     ClearingNominatedNodeNameAfterBinding PodTopologyLabelsAdmission""".split()
 # They take CPU and change no answer.
-COSTLY_GATES = ["DeclarativeValidation", "SizeBasedListCostEstimate"]
+COSTLY_GATES = ["SizeBasedListCostEstimate"]
+if JUDGE_MINOR < 36:  # Later versions cannot turn it off.
+    COSTLY_GATES.append("DeclarativeValidation")
+if JUDGE_MINOR >= 35:
+    GATES.append("VolumeLimitScaling")
 
 
 @dataclasses.dataclass
@@ -106,7 +113,7 @@ def is_ready(server):
 def running(directory, program, flags):
     environment = {**os.environ, "GOGC": "600", "GOMAXPROCS": "1"}  # Both save CPU.
     command = [program, *(f"--{name}={value}" for name, value in flags.items())]
-    with open(f"{directory}/{program}.log", "w") as log, subprocess.Popen(command, stderr=log, env=environment) as process:
+    with open(f"{directory}/{os.path.basename(program)}.log", "w") as log, subprocess.Popen(command, stderr=log, env=environment) as process:
         try:
             yield
         finally:
@@ -145,7 +152,7 @@ def start(kubeconfig):
              "feature-gates": ",".join([f"{gate}=true" for gate in GATES] + [f"{gate}=false" for gate in COSTLY_GATES])}
     with open("/proc/self/timerslack_ns", "w") as slack:  # Inherited. A busy Go program would else wake up every 20 microseconds.
         slack.write("5000000")
-    with running(directory, "etcd", etcd_flags), running(directory, "kube-apiserver", flags):
+    with running(directory, "etcd", etcd_flags), running(directory, JUDGE, flags):
         stop_controllers(tripod)
         assert until_ok(60, lambda: is_ready(kubernetes)), "kube-apiserver does not start"
         yield tripod, kubernetes

@@ -58,7 +58,7 @@ def subresource_of(d):
 
 
 def is_ignored(d, field):
-    """Whether this write cannot change the field, although Kubernetes 1.34 changes its owners."""
+    """Whether this write cannot change the field, although Kubernetes changes its owners."""
     if subresource_of(d) == "ephemeralcontainers":
         return field[:2] != ("f:spec", "f:ephemeralContainers")
     if subresource_of(d) == "status":
@@ -177,7 +177,8 @@ def unchanged_field_keeps_its_owners(d):
             return is_unchanged(d, manager, field)
         is_emptied = not any(owners.values_of(d.ours.content, field)) and not any(other[:len(field)] == field for _, other in ours)
         had_content = any(other[:len(field)] == field != other for _, other in before)
-        return is_apply(d) and (manager, field) in theirs and had_content and is_emptied
+        was_dropped = not owners.values_of(d.before, field[:-1])  # By the write that has made it an owner.
+        return is_apply(d) and (manager, field) in theirs and is_emptied and (had_content or was_dropped)
 
     return ours != theirs and all(is_explained(*claim) for claim in ours ^ theirs)
 
@@ -190,6 +191,11 @@ def unchanged_field_stays_adopted(d):
     applied = {field for manager, field in theirs if is_applier(d, manager)}
     return ours > theirs and all(manager.name == "before-first-apply" and field in applied and is_unchanged(d, manager, field)
                                  for manager, field in ours - theirs)
+
+
+def ephemeral_containers_own_no_metadata(d):
+    """In Kubernetes they own generateName, although they cannot change it."""
+    return subresource_of(d) == "ephemeralcontainers" and d.ours.is_success and differing_fields(d) == {".metadata.generateName"}
 
 
 def generation_needs_a_change(d):
@@ -293,8 +299,24 @@ def empty_policy_is_the_default(d):
             and set(re.findall(r'Unsupported value: "(.*?)"', d.theirs.message)) == {""})
 
 
+def zero_in_the_metadata_of_a_template(d):
+    """In that of a claim, Kubernetes allows only labels and annotations."""
+    return (d.ours.is_success and only_refused_for(d.theirs, r"spec\..*metadata\.deletionGracePeriodSeconds$")
+            and not any(any(values_at(d.ours.content, field)) for field, _ in d.theirs.causes))
+
+
+def number_exceeds_its_format(d):
+    """Kubernetes checks int32 and float since 1.36. It then refuses every value if a bound in the schema exceeds the format."""
+    if not d.ours.is_success or not only_refused_for(d.theirs, ""):
+        return False
+    return all(re.search(r"value must be of type \w+ with format (int32|float) in ", cause["message"]) for cause in d.theirs.content["details"]["causes"])
+
+
 def empty_list_is_not_set(d):
-    """Kubernetes refuses one in an ephemeral container or in the metadata of a template, although it would not store it."""
+    """Kubernetes refuses one in an ephemeral container, in the metadata of a template, or beside devices, although it would not store it."""
+    if d.kind.name == "ResourceSlice" and d.ours.is_success and only_refused_for(d.theirs, "^spec$"):
+        return "`sharedCounters` or `devices`" in d.theirs.message and len(d.theirs.content["details"]["causes"]) == 1 and any(
+            trees.get(sent_content(d), "spec", name) == [] for name in ("devices", "sharedCounters"))
     fields = r"ephemeralContainers\[\d+\]\.(ports|resizePolicy|resources)|metadata\.(finalizers|ownerReferences)"
     return (d.ours.is_success and only_refused_for(d.theirs, rf"^spec\.({fields})$")
             and not any(any(values_at(d.ours.content, field)) for field, _ in d.theirs.causes))
@@ -320,6 +342,30 @@ def strategic_null_always_removes(d):
     added = [(".".join((place, *map(str, path))), ours, value) for place, ours, theirs in d.places if "generation" not in place
              for path, value in trees.walk(theirs) if not (value and isinstance(value, dict))]
     return added and all(ours == ABSENT and value in ("", "0") and None in values_at(d.request.body, field) for field, ours, value in added)
+
+
+def applied_empty_value_stays(d):
+    """If an apply empties a map or list, Kubernetes turns it into null or removes it."""
+    empty = [path for path, value in trees.walk(d.request.body) if value in ({}, [])]
+    if not is_apply(d) or not d.before or not empty:
+        return False
+    names = "|".join(re.escape(str(step)) for path in empty for step in path)
+    if d.level == "object":
+        changed = [place for place in d.places if "generation" not in place[0]]
+        return all(re.search(rf"\.({names})$", path) and theirs in (ABSENT, None) for path, _, theirs in changed) and bool(changed)
+    if d.ours.is_success:
+        return only_refused_for(d.theirs, rf"({names}|<nil>)$")
+    dropped = [re.escape(str(path[-1])) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) != {}]
+    return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
+
+
+def emptied_map_stays_for_its_owner(d):
+    """If an apply gives up the last field of a map that another manager owns, Kubernetes removes the map too."""
+    if not is_apply(d) or not d.before or d.level != "object":
+        return False
+    owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
+    changed = [place for place in d.places if place[0] != ".metadata.generation"]
+    return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
 
 
 def apply_leaves_no_husk(d):
@@ -370,6 +416,12 @@ def scale_does_not_cut_numbers(d):
     return subresource_of(d) == "scale" and only_at(d, r"\.replicas$") and all(place[1:] == (2**31, -2**31) for place in d.places)
 
 
+def applied_generation_is_whole(d):
+    """In a custom object, Kubernetes overwrites a fraction there before it decodes the metadata."""
+    return (is_apply(d) and d.kind.is_custom and d.ours.status == 500 and d.theirs.is_success
+            and isinstance(trees.get(d.request.body, "metadata", "generation"), float))
+
+
 def new_object_has_no_grace_period(d):
     """Kubernetes drops deletionGracePeriodSeconds from a new object too, unless an apply creates it."""
     return is_apply(d) and not d.before and only_at(d, r"^\.metadata\.deletionGracePeriodSeconds$")
@@ -399,6 +451,12 @@ def immutable_field_compares_as_stored(d):
     if not d.before or not d.ours.is_success or not only_refused_for(d.theirs, f"^({fields})$"):
         return False
     return all(values_at(d.before, field) == values_at(d.ours.content, field) for field, _ in d.theirs.causes)
+
+
+def time_of_a_phase_compares_as_stored(d):
+    """Kubernetes takes a further fraction of a second for a new time, and so keeps the old time for a volume's new phase."""
+    return (only_at(d, r"^\.status\.lastPhaseTransitionTime$") and ".5Z" in str(d.request.body)
+            and d.places[0][2] == d.before["status"].get("lastPhaseTransitionTime") and d.ours.content["status"].get("phase") != d.before["status"].get("phase"))
 
 
 def custom_object_is_checked_as_stored(d):
@@ -558,36 +616,19 @@ def rule_below_a_scalar_causes_no_panic(d):
 
 # ---- Symptoms of changes since 1.34 ----
 
-def applied_empty_value_stays(d):
-    """If an apply empties a map or list, 1.34 turns it into null or removes it."""
-    empty = [path for path, value in trees.walk(d.request.body) if value in ({}, [])]
-    if not is_apply(d) or not d.before or not empty:
-        return False
-    names = "|".join(re.escape(str(step)) for path in empty for step in path)
-    if d.level == "object":
-        changed = [place for place in d.places if "generation" not in place[0]]
-        return all(re.search(rf"\.({names})$", path) and theirs in (ABSENT, None) for path, _, theirs in changed) and bool(changed)
-    if d.ours.is_success:
-        return only_refused_for(d.theirs, rf"({names}|<nil>)$")
-    dropped = [re.escape(str(path[-1])) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) != {}]
-    return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
-
-
-def emptied_map_stays_for_its_owner(d):
-    """If an apply gives up the last field of a map that another manager owns, 1.34 removes the map too."""
-    if not is_apply(d) or not d.before or d.level != "object":
-        return False
-    owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
-    changed = [place for place in d.places if place[0] != ".metadata.generation"]
-    return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
-
-
-def resources_of_a_suspended_job(d):
-    """They can be changed now."""
+def template_of_a_suspended_job(d):
+    """Its resources and all its metadata can be changed now, and its scheduling also after the Job has run."""
     if d.kind.name != "Job" or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.template$") or not d.before["spec"]["suspend"]:
         return False
-    changes = [path for path, _, _ in trees.differences(d.before["spec"], d.ours.content["spec"]) if "ontainers" in path]
-    return changes and all(".resources" in path for path in changes)
+    changes = [path for path, _, _ in trees.differences(d.before["spec"]["template"], d.ours.content["spec"]["template"])]
+    mutable = r"^\.metadata|ontainers\[\d+\]\.resources|^\.spec\.(nodeSelector|tolerations|schedulingGates|affinity($|\.nodeAffinity))"
+    return changes and all(re.search(mutable, path) for path in changes)
+
+
+def active_job_keeps_its_template(d):
+    """In 1.34 a suspended Job can change while it has active pods, if it has no start time."""
+    return (d.kind.name == "Job" and d.theirs.is_success and only_refused_for(d.ours, r"^spec\.template$")
+            and d.before["spec"]["suspend"] and d.before["status"].get("active") and "startTime" not in d.before["status"])
 
 
 def resources_of_a_pod_get_later_defaults(d):
@@ -602,7 +643,7 @@ def resources_of_a_pod_get_later_defaults(d):
 
 
 def empty_resources_of_a_pod_set_no_class(d):
-    """In 1.34 they make it BestEffort, whatever its containers request. PodLevelResourcesFixKubeletQOSClass ends that."""
+    """Before 1.37 they make it BestEffort, whatever its containers request. PodLevelResourcesFixKubeletQOSClass ends that."""
     return (only_at(d, r"^\.status\.qosClass$") and not d.before and d.ours.content["spec"].get("resources") == {}
             and d.places[0][2] == "BestEffort")
 
@@ -634,11 +675,6 @@ def status_of_a_claim_owns_no_metadata(d):
     """In 1.34 it owns generateName, which it can change."""
     return (d.kind.name == "ResourceClaim" and subresource_of(d) == "status" and d.ours.is_success
             and ".metadata.generateName" in differing_fields(d) and all(field.startswith(".metadata.") for field in differing_fields(d)))
-
-
-def ephemeral_containers_own_no_metadata(d):
-    """Likewise."""
-    return subresource_of(d) == "ephemeralcontainers" and d.ours.is_success and differing_fields(d) == {".metadata.generateName"}
 
 
 def resource_maps_to_several_requests(d):
@@ -693,3 +729,12 @@ def counters_have_slices_of_their_own(d):
         return only_refused_for(d.theirs, r"\.consumesCounters")
     given = [name for name in ("devices", "sharedCounters") if d.theirs.content["spec"].get(name) or trees.get(d.request.body, "spec", name) == []]
     return only_refused_for(d.ours, "^spec$") and len(given) == 2
+
+
+def capacity_is_not_rounded(d):
+    """Earlier versions round the values of a requestPolicy up before they compare or divide them. They also overlook a step below 0."""
+    refusal = d.theirs if d.ours.is_success else d.ours
+    if d.level != "acceptance" or not only_refused_for(refusal, r"\.requestPolicy\.(validValues\[\d+\]|validRange\.step)$"):
+        return False
+    accepted = (d.ours if d.ours.is_success else d.theirs).content
+    return any("requestPolicy" in path and re.fullmatch(r"\d+[mun]|-\d+", str(value)) for path, value in trees.walk(accepted))
