@@ -197,7 +197,6 @@ static struct err *check_groups(const struct impersonation *run)
 	return NULL;
 }
 
-/* Keys must be lower-case paths with a domain prefix; values must not be empty. */
 /* A DNS subdomain, a slash, and the characters of a URL's path, all in lower case. */
 static bool is_extra_key(struct bytes key)
 {
@@ -213,6 +212,7 @@ static bool is_extra_key(struct bytes key)
 	return format_ok(FORMAT_DNS1123_SUBDOMAIN, BYTES(key.data, (size_t)(slash - key.data)));
 }
 
+/* Keys must be lower-case paths with a domain prefix; values must not be empty. */
 static const char *extra_problem(const struct value *extra)
 {
 	for (size_t i = 0; i < value_member_count(extra); i++) {

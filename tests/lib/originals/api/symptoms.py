@@ -620,6 +620,10 @@ def template_of_a_suspended_job(d):
     """Its resources and all its metadata can be changed now, and its scheduling also after the Job has run."""
     if d.kind.name != "Job" or not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.template$") or not d.before["spec"]["suspend"]:
         return False
+    status = d.before["status"]
+    has_stopped = any((item.get("type"), item.get("status")) == ("Suspended", "True") for item in status.get("conditions", ()))
+    if status.get("active") or ("startTime" in status and not has_stopped):
+        return False
     changes = [path for path, _, _ in trees.differences(d.before["spec"]["template"], d.ours.content["spec"]["template"])]
     mutable = r"^\.metadata|ontainers\[\d+\]\.resources|^\.spec\.(nodeSelector|tolerations|schedulingGates|affinity($|\.nodeAffinity))"
     return changes and all(re.search(mutable, path) for path in changes)
@@ -737,4 +741,7 @@ def capacity_is_not_rounded(d):
     if d.level != "acceptance" or not only_refused_for(refusal, r"\.requestPolicy\.(validValues\[\d+\]|validRange\.step)$"):
         return False
     accepted = (d.ours if d.ours.is_success else d.theirs).content
-    return any("requestPolicy" in path and re.fullmatch(r"\d+[mun]|-\d+", str(value)) for path, value in trees.walk(accepted))
+    inexact = r"\d+[mun]" if d.ours.is_success else r"\d+[mun]|-\d+"
+    policies = {f"spec.devices[{path[2]}].capacity[{path[4]}].requestPolicy." for path, value in trees.walk(accepted)
+                if path[5:6] == ("requestPolicy",) and re.fullmatch(inexact, str(value))}
+    return all(field.startswith(tuple(policies)) for field, _ in refusal.causes)
