@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: who may give parameters to an admission policy. Messages and mutations can show their content,
- * so the author of a policy or binding must be allowed to read them. Kubernetes checks this during
- * validation (authz.go in pkg/registry/admissionregistration), so a refusal is Invalid, and the check
- * cannot be disabled.
+ * step: the author of an admission policy or binding needs read access to its parameters, because
+ * a message or a mutation can reveal them. Kubernetes checks this during validation (authz.go in
+ * pkg/registry/admissionregistration), so a refusal is Invalid, and the check cannot be disabled.
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/status.h"
@@ -15,7 +14,7 @@
 
 #define GROUP "admissionregistration.k8s.io"
 
-/* What cannot be resolved may later be anything, and so needs the right for "*". */
+/* A missing or unknown kind may be defined later, so it needs the right for the resource "*". */
 static struct attributes attributes_of_kind(struct api_request *r, const struct value *kind)
 {
 	const char *api_version = value_get_cstr(r->a, kind, "apiVersion"),

@@ -149,6 +149,7 @@ static void validate_job(const struct value *object, struct field_errors *e)
 
 /* ---- changes ---- */
 
+/* True only when the suspension has taken effect, so that no pod is active. */
 static bool is_suspended(const struct value *job)
 {
 	const struct value *conditions = value_path(job, "status.conditions");

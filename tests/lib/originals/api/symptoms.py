@@ -300,7 +300,7 @@ def empty_policy_is_the_default(d):
 
 
 def zero_in_the_metadata_of_a_template(d):
-    """In that of a claim, Kubernetes allows only labels and annotations."""
+    """In the metadata of a claim's template, Kubernetes allows only labels and annotations."""
     return (d.ours.is_success and only_refused_for(d.theirs, r"spec\..*metadata\.deletionGracePeriodSeconds$")
             and not any(any(values_at(d.ours.content, field)) for field, _ in d.theirs.causes))
 
@@ -417,7 +417,7 @@ def scale_does_not_cut_numbers(d):
 
 
 def applied_generation_is_whole(d):
-    """In a custom object, Kubernetes overwrites a fraction there before it decodes the metadata."""
+    """In a custom object, Kubernetes overwrites a fractional generation before it decodes the metadata."""
     return (is_apply(d) and d.kind.is_custom and d.ours.status == 500 and d.theirs.is_success
             and isinstance(trees.get(d.request.body, "metadata", "generation"), float))
 
