@@ -12,6 +12,7 @@
 #   on N COMMANDS                     runs shell commands there
 #   machine_cut N                     cuts its power
 #   machine_limit_disk N IOPS         limits the reads and writes of its disk; 0 = no limit
+#   machine_describe N                prints what can be seen from outside of a machine that does not answer
 #   machine_lease N ADDRESS           DHCP gives it this address from now on; machine_addresses[N] has it
 #   machines_end                      to be called by the trap EXIT
 . "$tree/tests/lib/vm.sh"
@@ -142,7 +143,7 @@ machine_lease() {
 machine_start() {
 	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 1G -nodefaults -display none \
 		-serial "file:$machines_root-$1.console" -kernel "$machines_root/boot/vmlinux" -initrd "$machines_root/boot/initrd" \
-		-append "$vm_parameters systemd.hostname=m$1" \
+		-append "$vm_parameters sysrq_always_enabled systemd.hostname=m$1" \
 		-drive "file=$machines_root-$1.img,format=raw,if=virtio,cache=unsafe" -monitor "unix:$machines_root-$1.monitor,server,nowait" \
 		-nic "tap,ifname=tap$1,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:0$1" "${@:2}" >"$machines_root-$1.qemu" 2>&1 &
 	machine_pids[$1]=$!
@@ -157,13 +158,32 @@ machine_cut() {
 	{ kill -KILL "${machine_pids[$1]}"; wait "${machine_pids[$1]}"; } 2>/dev/null
 	unset "machine_pids[$1]"
 }
-machine_limit_disk() {
+machine_monitor() { # N COMMAND: prints the answer of QEMU's monitor
 	python3 -c '
 import socket, sys
 with socket.socket(socket.AF_UNIX) as s:
+    s.settimeout(60)
     s.connect(sys.argv[1])
-    s.sendall(f"block_set_io_throttle virtio0 0 0 0 {sys.argv[2]} 0 0\ninfo status\n".encode())
-    sys.exit(not any("VM status" in line for line in s.makefile()))' "$machines_root-$1.monitor" "$2"
+    s.sendall(f"{sys.argv[2]}\ninfo status\n".encode())
+    for line in s.makefile():
+        if "\x1b" not in line:  # The echo of a command has escape sequences.
+            print(line, end="")
+        if "VM status" in line:
+            sys.exit()
+sys.exit(1)' "$machines_root-$1.monitor" "$2"
+}
+machine_limit_disk() {
+	machine_monitor "$1" "block_set_io_throttle virtio0 0 0 0 $2 0 0" >/dev/null
+}
+# The keys make a kernel that still takes interrupts print its blocked and running tasks.
+machine_describe() {
+	local key
+
+	for key in 8 w l; do
+		machine_monitor "$1" "sendkey alt-sysrq-$key" >/dev/null && sleep 2
+	done
+	machine_monitor "$1" 'info registers' | grep -E '^(RIP=|VM status)'
+	tail -n 200 "$machines_root-$1".{qemu,console}
 }
 machines_end() {
 	local n

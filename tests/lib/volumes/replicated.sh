@@ -33,8 +33,9 @@ replicated_end() {
 	[[ $status =~ ^(0|77)$ ]] || failed=1
 	[ "$failed" = 0 ] || k get replicatedvolumes -o 'jsonpath={range .items[*]}{.status}{"\n"}{end}'
 	for n in "${!machine_pids[@]}"; do
-		[ "$failed" != 0 ] && vm_answers "${machine_addresses[$n]}" || continue
+		[ "$failed" != 0 ] || break
 		echo "--- m$n"
+		vm_answers "${machine_addresses[$n]}" || { machine_describe "$n"; continue; }
 		on "$n" 'cat /proc/mdstat; dmesg | tail -n 12; journalctl --no-pager -q -o cat -n 25 -u tripod-agent; journalctl --no-pager -q -o cat -n 25 -u tripod-master'
 	done
 	if [ -e "$DIR/master/run/master.pid" ]; then
