@@ -133,20 +133,24 @@ static struct requirement *requirement_new(struct arena *a, struct bytes key,
 	return r;
 }
 
-/* Several values are sorted when all have been added (settle_values). */
+/* Several values are sorted when all have been added (sort_values). */
 static void add_value(struct arena *a, struct requirement *r, struct bytes value)
 {
 	ARENA_GROW_BY_COUNT(a, r->values, r->value_count);
 	r->values[r->value_count++] = arena_text(a, value);
 }
 
-static void settle_values(struct requirement *r)
+static void sort_values(struct requirement *r)
+{
+	if (r->value_count > 1)
+		qsort(r->values, r->value_count, sizeof(*r->values), text_compare);
+}
+
+/* Kubernetes does this for a parsed text, but not for a LabelSelector. The values must be sorted. */
+static void drop_repeated_values(struct requirement *r)
 {
 	size_t n = 0;
 
-	if (r->value_count < 2)
-		return;
-	qsort(r->values, r->value_count, sizeof(*r->values), text_compare);
 	for (size_t i = 0; i < r->value_count; i++) {
 		if (n == 0 || strcmp(r->values[n - 1], r->values[i]) != 0)
 			r->values[n++] = r->values[i];
@@ -436,7 +440,7 @@ static struct err *read_label_selector(struct arena *a, const struct value *v,
 		r = requirement_new(a, value_get_bytes(one, "key"), operators[known].op);
 		for (uint32_t j = 0; j < value_item_count(values); j++)
 			add_value(a, r, value_bytes(value_item(values, j)));
-		settle_values(r);
+		sort_values(r);
 		if ((r->op == OP_IN || r->op == OP_NOT_IN) && r->value_count == 0)
 			return err_new(ERR_INVALID, "values: Invalid value: []: for 'in', 'notin' "
 						    "operators, values set can't be empty");
@@ -551,7 +555,8 @@ static struct err *parse_requirement(struct lexer *l, struct selector *sel)
 		TRY(parse_operator(l, &r->op));
 		if (r->op == OP_IN || r->op == OP_NOT_IN) {
 			TRY(parse_set(l, r));
-			settle_values(r);
+			sort_values(r);
+			drop_repeated_values(r);
 		} else if (l->token == TOKEN_END || l->token == TOKEN_COMMA) {
 			add_value(l->arena, r, BYTES("", 0));
 		} else if (l->token == TOKEN_WORD) {

@@ -98,6 +98,9 @@ TEST(selector, label_selector_objects)
 		{ "{\"matchExpressions\":[{\"key\":\"a\",\"operator\":\"In\",\"values\":[\"z\","
 		  "\"2\"]},{\"key\":\"q\",\"operator\":\"DoesNotExist\"}]}",
 		  "a in (2,z),!q", true },
+		{ "{\"matchExpressions\":[{\"key\":\"a\",\"operator\":\"In\",\"values\":[\"2\","
+		  "\"1\",\"2\"]}]}",
+		  "a in (1,2,2)", true },
 	};
 	scoped_arena a = { 0 };
 	struct value labels;
