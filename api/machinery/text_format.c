@@ -152,6 +152,16 @@ static void check_wildcard(struct bytes t, struct format_messages *m)
 		add_message(m, text_wildcard);
 }
 
+static void domain_prefixed_path(struct bytes t, struct format_messages *m)
+{
+	const uint8_t *slash = t.len > 0 ? memchr(t.data, '/', t.len) : NULL;
+
+	if (slash == NULL || slash == t.data || slash == t.data + t.len - 1)
+		add_message(m, "must be a domain-prefixed path (such as \"acme.io/foo\")");
+	else
+		dns1123_subdomain(BYTES(t.data, (size_t)(slash - t.data)), false, m);
+}
+
 static void label_key_prefix(struct bytes prefix, struct format_messages *m)
 {
 	if (prefix.len == 0) {
@@ -379,6 +389,9 @@ void format_check(struct arena *a, enum format format, struct bytes t, struct fo
 		break;
 	case FORMAT_WILDCARD_DNS1123_SUBDOMAIN:
 		check_wildcard(t, m);
+		break;
+	case FORMAT_DOMAIN_PREFIXED_PATH:
+		domain_prefixed_path(t, m);
 		break;
 	case FORMAT_LABEL_KEY:
 		label_key(t, m);

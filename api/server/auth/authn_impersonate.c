@@ -201,15 +201,12 @@ static struct err *check_groups(const struct impersonation *run)
 static bool is_extra_key(struct bytes key)
 {
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789/-._~%!$&'()*+,;=:";
-	const uint8_t *slash = memchr(key.data, '/', key.len), *end = key.data + key.len;
 
-	if (slash == NULL || slash + 1 == end)
-		return false;
-	for (const uint8_t *s = slash + 1; s < end; s++) {
-		if (memchr(allowed, *s, sizeof(allowed) - 1) == NULL)
+	for (size_t i = 0; i < key.len; i++) {
+		if (memchr(allowed, key.data[i], sizeof(allowed) - 1) == NULL)
 			return false;
 	}
-	return format_ok(FORMAT_DNS1123_SUBDOMAIN, BYTES(key.data, (size_t)(slash - key.data)));
+	return format_ok(FORMAT_DOMAIN_PREFIXED_PATH, key);
 }
 
 /* Keys must be lower-case paths with a domain prefix; values must not be empty. */

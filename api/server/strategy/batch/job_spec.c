@@ -16,18 +16,14 @@ static void check_managed_by(struct field_errors *e, const struct field_path *p,
 			     const struct value *spec)
 {
 	struct bytes t = value_get_bytes(spec, "managedBy");
-	const uint8_t *slash = t.len > 0 ? memchr(t.data, '/', t.len) : NULL;
 	const struct field_path *at = IN(p, "managedBy");
 
 	if (value_get(spec, "managedBy") == NULL)
 		return;
 	if (t.len == 0)
 		bad_required(e, at, "");
-	else if (slash == NULL || slash == t.data || slash == t.data + t.len - 1)
-		bad_text(e, at, t, "must be a domain-prefixed path (such as \"acme.io/foo\")");
 	else
-		check_text(e, at, BYTES(t.data, (size_t)(slash - t.data)),
-			   FORMAT_DNS1123_SUBDOMAIN);
+		check_text(e, at, t, FORMAT_DOMAIN_PREFIXED_PATH);
 	if (t.len > 63)
 		bad_too_long(e, at, 63);
 }

@@ -233,16 +233,13 @@ static void check_controller(struct field_errors *e, const struct value *control
 {
 	const struct field_path *p = ROOT("spec.controller");
 	struct bytes t = value_bytes(controller);
-	const uint8_t *slash = t.len > 0 ? memchr(t.data, '/', t.len) : NULL;
 
 	if (t.len > 250)
 		bad_too_long(e, p, 250);
 	if (t.len == 0)
 		bad_required(e, p, "");
-	else if (slash == NULL || slash == t.data || slash == t.data + t.len - 1)
-		bad_text(e, p, t, "must be a domain-prefixed path (such as \"acme.io/foo\")");
 	else
-		check_text(e, p, BYTES(t.data, (size_t)(slash - t.data)), FORMAT_DNS1123_SUBDOMAIN);
+		check_text(e, p, t, FORMAT_DOMAIN_PREFIXED_PATH);
 }
 
 static void check_parameters(struct field_errors *e, const struct value *parameters)
