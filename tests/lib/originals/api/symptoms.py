@@ -29,10 +29,19 @@ def only_refused_for(answer, pattern):
     return answer.status == 422 and answer.causes and all(re.search(pattern, field) for field, _ in answer.causes)
 
 
+def plain_field(field):
+    """A field as errors name it, without the items of the lists on its way."""
+    return re.sub(r"\[.*?\]", "", field).lstrip(".")
+
+
+def field_name(path):
+    return ".".join(step for step in path if isinstance(step, str))
+
+
 def values_at(content, field):
     """The values of a field as errors name it, in all items of the lists on its way."""
-    wanted = re.sub(r"\[.*?\]", "", field).lstrip(".")
-    return [value for path, value in trees.walk(content) if ".".join(step for step in path if isinstance(step, str)) == wanted]
+    wanted = plain_field(field)
+    return [value for path, value in trees.walk(content) if field_name(path) == wanted]
 
 
 def sent_content(d):
@@ -87,6 +96,11 @@ def is_empty_key(list_name, name, value):
 
 def is_husk(value):
     return value is None or (isinstance(value, dict) and value and not any(value.values()))
+
+
+def is_hollow(value):
+    """Whether it consists only of maps, lists and the zeros that JSON always shows."""
+    return isinstance(value, (dict, list)) and all(not inner or is_hollow(inner) for _, inner in trees.children(value))
 
 
 def is_plain_name(value):
@@ -349,12 +363,14 @@ def applied_empty_value_stays(d):
     empty = [path for path, value in trees.walk(d.request.body) if value in ({}, [])]
     if not is_apply(d) or not d.before or not empty:
         return False
-    names = "|".join(re.escape(str(step)) for path in empty for step in path)
+    places = {field_name(path[:depth]) for path in empty for depth in range(1, len(path) + 1)}  # A parent can go with its last member.
     if d.level == "object":
         changed = [place for place in d.places if "generation" not in place[0]]
-        return all(re.search(rf"\.({names})$", path) and theirs in (ABSENT, None) for path, _, theirs in changed) and bool(changed)
+        return changed and all(plain_field(path) in places and is_hollow(ours) and theirs in (ABSENT, None) for path, ours, theirs in changed)
     if d.ours.is_success:
-        return only_refused_for(d.theirs, rf"({names}|<nil>)$")
+        fields = {plain_field(field) for field, _ in d.theirs.causes if field != "<nil>"}
+        is_missed = '"null"' in d.theirs.message or {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"}
+        return d.theirs.status == 422 and is_missed and fields and fields <= places
     dropped = [re.escape(str(path[-1])) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) != {}]
     return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
 
@@ -378,6 +394,15 @@ def apply_leaves_no_husk(d):
         return all(ours == ABSENT and is_husk(theirs) and not values_at(d.request.body, path) for path, ours, theirs in d.places)
     fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
     return '"null"' in d.theirs.message and all(values_at(d.before, field) and not values_at(d.request.body, field) for field in fields)
+
+
+def applied_null_leaves_no_husk(d):
+    """If the null gives up the last field of a map within an object, Kubernetes keeps that object without content."""
+    if not is_apply(d) or not d.before or d.level != "object":
+        return False
+    changed = [place for place in d.places if place[0] != ".metadata.generation"]
+    return changed and all((ours, theirs) == (ABSENT, {}) and values_at(d.request.body, path) == [None] and any(values_at(d.before, path))
+                           for path, ours, theirs in changed)
 
 
 def husk_refuses_no_apply(d):
