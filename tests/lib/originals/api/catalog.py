@@ -125,7 +125,6 @@ class Catalog:
                 self.create(DEFINITIONS, definition)
                 examples += [{"apiVersion": f"{spec['group']}/{version['name']}", "kind": spec["names"]["kind"], "metadata": {}}
                              for version in spec["versions"] if version["served"] and version["storage"]]
-        time.sleep(NEW_KIND_DELAY_S)
         for example in examples:
             example["metadata"].pop("namespace", None)
             self.published[self.kind_of(example).name].append(example)
@@ -136,15 +135,23 @@ class Catalog:
             self.kinds[key] = self.discover(*key)
         return self.kinds[key]
 
-    def discover(self, api_version, name):
-        kubernetes = self.servers[1]
-        root = f"/apis/{api_version}" if "/" in api_version else "/api/v1"
-        if api_version not in self.resources:
-            until_ok(30, lambda: all(kubernetes.call("GET", path)[0] == 200 for path in (root, f"/openapi/v3{root}")))
+    def find_resource(self, api_version, name):
+        return next((item for item in self.resources.get(api_version, ()) if item["kind"] == name and "/" not in item["name"]), None)
+
+    def learns_of(self, api_version, name, root):
+        """kube-apiserver announces the new kinds of a group one after the other, and their schemas separately."""
+        if not (self.find_resource(api_version, name) and self.schemas.of_kind(api_version, name)):
+            kubernetes = self.servers[1]
+            if any(kubernetes.call("GET", path)[0] != 200 for path in (root, f"/openapi/v3{root}")):
+                return False
             self.schemas.add(kubernetes.need("GET", f"/openapi/v3{root}"))
             self.resources[api_version] = kubernetes.need("GET", root)["resources"]
-        resources = self.resources[api_version]
-        resource = next(item for item in resources if item["kind"] == name and "/" not in item["name"])
+        return self.find_resource(api_version, name) and self.schemas.of_kind(api_version, name)
+
+    def discover(self, api_version, name):
+        root = f"/apis/{api_version}" if "/" in api_version else "/api/v1"
+        assert until_ok(30, lambda: self.learns_of(api_version, name, root)), f"kube-apiserver does not announce {name} of {api_version}"
+        resources, resource = self.resources[api_version], self.find_resource(api_version, name)
         if resource["namespaced"]:
             root += "/namespaces/" + NAMESPACES.get(name, NAMESPACE)
         subresources = sorted(item["name"].partition("/")[2] for item in resources if item["name"].startswith(resource["name"] + "/"))

@@ -8,7 +8,8 @@ import trees
 NAMES = ["a", "b", "c", "web", "a.test", "a.test/b"]
 WORDS = [*NAMES, "/a", "/a/../b", "..", "a/", "Upper", "a b", " a", "a_b", "a-", "1a", "a.", "a:b", "a,b", "é<", "*", "*.a.test", "1", "0", "-1",
          "50%", "0%", "101%", "true", "None", "x" * 63, "x" * 64, "x" * 254, "192.0.2.1", "192.0.2.01", "192.0.2.0/24", "192.0.2.1/24",
-         "127.0.0.1", "2001:db8::1", "2001:DB8:0::1", "2001:db8::/64", "::ffff:192.0.2.1", "5m", "kubernetes.io/a", "https://a.test/b"]
+         "127.0.0.1", "2001:db8::1", "2001:DB8:0::1", "2001:db8::/64", "::ffff:192.0.2.1", "5m", "kubernetes.io/a", "https://a.test/b",
+         "a.test/b c"]
 NUMBERS = [0, 0, 1, 1, 2, 3, 10, 80, 100, 101, 420, 512, 600, 3600, -1, 65535, 65536, 100001, 2**31 - 1, 2**31]
 TIMES = ["2020-01-01T00:00:00Z", "2020-06-01T12:00:00+02:00", "2020-03-01T00:00:00.5Z"]
 # By the name of a type, or by a format.
@@ -37,9 +38,10 @@ class Schemas:
             self.types.setdefault(name, {**schema, "name": name.rpartition(".")[2]})
 
     def of_kind(self, api_version, kind):
+        """None until a document with this kind is added."""
         group, _, version = api_version.rpartition("/")
         wanted = {"group": group, "version": version, "kind": kind}
-        return next(schema for schema in self.types.values() if wanted in schema.get("x-kubernetes-group-version-kind", ()))
+        return next((schema for schema in self.types.values() if wanted in schema.get("x-kubernetes-group-version-kind", ())), None)
 
     def below(self, schema, *path):
         """Empty for a place without a schema."""
