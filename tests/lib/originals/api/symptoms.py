@@ -62,6 +62,12 @@ def is_applier(d, manager):
     return is_apply(d) and (manager.name, manager.subresource) == (d.request.query["fieldManager"], subresource_of(d))
 
 
+def is_given_up(d, field):
+    """Whether the applier has owned something at or below the field, and now sends nothing there."""
+    owned = [plain_field(owners.spell(claimed)) for manager, claimed in owners.claims(d.owners_before) if is_applier(d, manager)]
+    return any(f"{name}.".startswith(f"{plain_field(field)}.") for name in owned) and not values_at(d.request.body, field)
+
+
 def subresource_of(d):
     return d.request.path.removeprefix(d.kind.collection + "/").partition("/")[2] if d.request.path != d.kind.collection else ""
 
@@ -99,14 +105,23 @@ def is_husk(value):
 
 
 def is_hollow(value):
-    """Whether it consists only of maps, lists and the zeros that JSON always shows."""
-    return isinstance(value, (dict, list)) and all(not inner or is_hollow(inner) for _, inner in trees.children(value))
+    """Whether it is an empty list, or a map with only such values and the zeros that JSON always shows."""
+    return value == [] or (isinstance(value, dict) and all(not inner or is_hollow(inner) for inner in value.values()))
 
 
 def is_plain_name(value):
     """Whether it is surely valid as the name of a node, or as labels."""
     texts = [*value, *value.values()] if isinstance(value, dict) else [value]
     return all(re.fullmatch(r"[a-z]{1,9}(\.test)?", text or "") for text in texts)
+
+
+def class_of(spec):
+    """The QoS class of a stored pod, whose quantities are in canonical form."""
+    parts = [spec] if spec.get("resources") else [*spec.get("initContainers", ()), *spec["containers"]]
+    pairs = [[trees.get(part, "resources", side, name) or "0" for side in ("requests", "limits")] for part in parts for name in ("cpu", "memory")]
+    if all(pair == ["0", "0"] for pair in pairs):
+        return "BestEffort"
+    return "Guaranteed" if all(request == limit != "0" for request, limit in pairs) else "Burstable"
 
 
 def has_keyless_item(content):
@@ -268,8 +283,11 @@ def health_of_devices_is_not_checked(d):
 
 def finalize_keeps_metadata(d):
     """The right to finalize a namespace is none to change its labels, which PodSecurity obeys."""
-    kept = r"^\.?metadata\.(labels|annotations|finalizers|ownerReferences)"
-    return d.request.path.endswith("/finalize") and (only_at(d, kept) or only_refused_for(d.theirs, kept))
+    parts = ("labels", "annotations", "ownerReferences")
+    kept = rf"^\.?metadata\.({'|'.join(parts)})"
+    if not d.request.path.endswith("/finalize") or not (only_at(d, kept) or only_refused_for(d.theirs, kept)):
+        return False
+    return all(trees.get(d.ours.content, "metadata", part) == trees.get(d.before, "metadata", part) for part in parts)
 
 
 def stored_error_refuses_no_update(d):
@@ -344,6 +362,11 @@ def empty_key_is_no_key(d):
     lists = [path[-3] for path, value in members if is_empty_key(path[-3], path[-1], value)]
     if d.level == "object":
         subjects = [path for path, _, _ in d.places if "generation" not in path]
+        if not all(any(values_at(d.ours.content, field_name(path[:-2]))) for path, value in members if is_empty_key(path[-3], path[-1], value)):
+            return False
+    elif d.ours.is_success and any(reason == "FieldValueRequired" and any(not value for value in values_at(d.ours.content, field))
+                                   for field, reason in d.theirs.causes):
+        return False
     else:
         subjects = differing_fields(d) or [d.ours.message + d.theirs.message]
     return subjects and all(any(name in subject for name in lists) for subject in subjects)
@@ -369,10 +392,12 @@ def applied_empty_value_stays(d):
         return changed and all(plain_field(path) in places and is_hollow(ours) and theirs in (ABSENT, None) for path, ours, theirs in changed)
     if d.ours.is_success:
         fields = {plain_field(field) for field, _ in d.theirs.causes if field != "<nil>"}
-        is_missed = '"null"' in d.theirs.message or {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"}
+        is_present = d.kind.is_custom or all(any(values_at(d.ours.content, field)) for field in fields)  # By defaults.
+        is_missed = '"null"' in d.theirs.message or (is_present and {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"})
         return d.theirs.status == 422 and is_missed and fields and fields <= places
-    dropped = [re.escape(str(path[-1])) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) != {}]
-    return dropped and only_refused_for(d.ours, "|".join([*dropped, "<nil>"]))
+    dropped = {field_name(path) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) is None}
+    fields = {plain_field(field) for field, _ in d.ours.causes if field != "<nil>"}
+    return d.ours.status == 422 and fields and all(any(f"{field}.".startswith(f"{gone}.") for gone in dropped) for field in fields)
 
 
 def emptied_map_stays_for_its_owner(d):
@@ -391,9 +416,9 @@ def apply_leaves_no_husk(d):
     if d.kind.is_custom and d.places == [(".spec.inner.metadata", ABSENT, {})]:  # In an embedded object, that null becomes empty.
         return any(values_at(d.before, "spec.inner.metadata")) and not values_at(d.request.body, "spec.inner.metadata")
     if d.level == "object":
-        return all(ours == ABSENT and is_husk(theirs) and not values_at(d.request.body, path) for path, ours, theirs in d.places)
+        return all(ours == ABSENT and is_husk(theirs) and is_given_up(d, path) for path, ours, theirs in d.places)
     fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
-    return '"null"' in d.theirs.message and all(values_at(d.before, field) and not values_at(d.request.body, field) for field in fields)
+    return '"null"' in d.theirs.message and all(values_at(d.before, field) and is_given_up(d, field) for field in fields)
 
 
 def applied_null_leaves_no_husk(d):
@@ -431,8 +456,11 @@ def patch_does_not_cut_numbers(d):
     """An apply or strategic patch in Kubernetes stores 2147483648 in 32 bits as a negative number. Its other writes refuse it, as Tripod's do."""
     if not d.theirs.is_success or not any(value == 2**31 for _, value in trees.walk(d.request.body)):
         return False
+    sent, stored = ([value for _, value in trees.walk(content)].count(2**31) for content in (d.request.body, d.theirs.content))
+    if stored >= sent + [value for _, value in trees.walk(d.before)].count(2**31):
+        return False
     if "strategic" in d.request.media:
-        return only_refused_for(d.ours, "^patch$") and not any(value == 2**31 for _, value in trees.walk(d.theirs.content))
+        return only_refused_for(d.ours, "^patch$")
     return is_apply(d) and d.ours.status == 500
 
 
@@ -454,7 +482,10 @@ def new_object_has_no_grace_period(d):
 
 def class_of_a_new_pod_is_computed(d):
     """Kubernetes takes it from the sent status, so a pod without requests can call itself Guaranteed."""
-    return only_at(d, r"^\.status\.qosClass$") and not d.before and d.places[0][2] == trees.get(d.request.body, "status", "qosClass")
+    if not only_at(d, r"^\.status\.qosClass$") or d.before:
+        return False
+    _, ours, theirs = d.places[0]
+    return theirs == trees.get(d.request.body, "status", "qosClass") and ours == class_of(d.ours.content["spec"])
 
 
 def resize_keeps_claims(d):
@@ -463,6 +494,10 @@ def resize_keeps_claims(d):
         return False
     pod = d.before if d.ours.is_success else d.theirs.content
     has_claims = values_at(pod, "spec.containers.resources.claims") or values_at(pod, "spec.initContainers.resources.claims")
+    if d.ours.is_success:
+        changed = [path for path, _, _ in trees.differences(d.before["spec"], d.ours.content["spec"])]
+        if not all(re.search(r"\.(resources(\.(requests|limits).*)?|resizePolicy.*)$", path) for path in changed):
+            return False
     return has_claims and any(only_refused_for(answer, r"^spec(\.initContainers\[\d+\])?$") for answer in (d.ours, d.theirs))
 
 
