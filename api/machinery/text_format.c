@@ -152,14 +152,19 @@ static void check_wildcard(struct bytes t, struct format_messages *m)
 		add_message(m, text_wildcard);
 }
 
+#define PATH_SIGNS "/-._~%!$&'()*+,;=:"
+
 static void domain_prefixed_path(struct bytes t, struct format_messages *m)
 {
 	const uint8_t *slash = t.len > 0 ? memchr(t.data, '/', t.len) : NULL;
 
-	if (slash == NULL || slash == t.data || slash == t.data + t.len - 1)
+	if (slash == NULL || slash == t.data || slash == t.data + t.len - 1) {
 		add_message(m, "must be a domain-prefixed path (such as \"acme.io/foo\")");
-	else
-		dns1123_subdomain(BYTES(t.data, (size_t)(slash - t.data)), false, m);
+		return;
+	}
+	dns1123_subdomain(BYTES(t.data, (size_t)(slash - t.data)), false, m);
+	if (!consists_of(BYTES(slash, (size_t)(t.data + t.len - slash)), ALNUM, PATH_SIGNS))
+		add_message(m, "the path must consist of letters, digits and " PATH_SIGNS);
 }
 
 static void label_key_prefix(struct bytes prefix, struct format_messages *m)

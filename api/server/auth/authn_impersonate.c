@@ -197,13 +197,10 @@ static struct err *check_groups(const struct impersonation *run)
 	return NULL;
 }
 
-/* A DNS subdomain, a slash, and the characters of a URL's path, all in lower case. */
 static bool is_extra_key(struct bytes key)
 {
-	static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789/-._~%!$&'()*+,;=:";
-
 	for (size_t i = 0; i < key.len; i++) {
-		if (memchr(allowed, key.data[i], sizeof(allowed) - 1) == NULL)
+		if (key.data[i] >= 'A' && key.data[i] <= 'Z')
 			return false;
 	}
 	return format_ok(FORMAT_DOMAIN_PREFIXED_PATH, key);

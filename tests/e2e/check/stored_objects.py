@@ -198,9 +198,11 @@ def check_metadata():
     must(space.delete())
     stores("second_delete_of_a_namespace", space.delete(propagationPolicy="Foreground"), "metadata.finalizers", None)
     space = create("v1", "Namespace", False, metadata={"finalizers": ["a.test/b"]})
-    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name}}))
+    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name, "finalizers": ["a.test/b"]}}))
     must(space.delete())
     stores("second_delete_of_a_finalized_namespace", space.delete(), "metadata.deletionGracePeriodSeconds", 0)
+    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name, "finalizers": []}}))
+    check("finalize_removes_finalizers_of_the_metadata", api.request("GET", space.path).status == 404, "the namespace stays")
 
 
 def check_pods():
@@ -290,6 +292,7 @@ def check_workloads():
 
     spec = {"managedBy": "a.test/b", "completionMode": "Indexed", "completions": 2, "parallelism": 2,
             "template": {"spec": {**POD, "restartPolicy": "Never"}}}
+    refuses("manager_of_a_job_is_a_path", Object("batch/v1", "Job").apply(spec={**spec, "managedBy": "a.test/b c"}), "spec.managedBy")
     job = create("batch/v1", "Job", spec=spec)
     refuses("limit_of_zero_is_a_change", job.patch(spec={"backoffLimitPerIndex": 0}), "spec.backoffLimitPerIndex")
     must(job.patch("/status", status={"succeeded": 2, "startTime": "2020-01-01T00:00:00Z", "conditions": [{"type": "Suspended", "status": "True"}]}))

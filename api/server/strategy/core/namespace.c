@@ -23,7 +23,7 @@ static void prepare_namespace_update(struct api_request *r)
 {
 	/* Beyond Kubernetes: the right to finalize is none to change labels, such as those of PodSecurity. */
 	if (strcmp(r->at.subresource, "finalize") == 0)
-		restore_meta(r, META_FOR_STATUS);
+		restore_meta(r, "labels annotations ownerReferences deletionTimestamp");
 	else
 		value_take(r->a, value_need_object(r->a, &r->object, "spec"),
 			   value_get(&r->old, "spec"), "finalizers");
