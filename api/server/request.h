@@ -106,6 +106,8 @@ void commit_expect_revision(struct arena *a, struct commit *c, const char *key,
 			    int64_t mod_revision);
 void commit_put(struct arena *a, struct commit *c, const char *key, struct bytes value);
 void commit_delete(struct arena *a, struct commit *c, const char *key);
+/* Drops what was added since `earlier` was copied from c. */
+void commit_truncate(struct commit *c, const struct commit *earlier);
 
 /* A part of a pool of flow control (flow.h). Zeroed = empty. */
 struct flow_hold {

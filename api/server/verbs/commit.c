@@ -71,3 +71,9 @@ void commit_delete(struct arena *a, struct commit *c, const char *key)
 	op->op_case = TRIPOD__LOG__OP__OP_DELETE_RANGE;
 	op->delete_range = del;
 }
+
+void commit_truncate(struct commit *c, const struct commit *earlier)
+{
+	c->txn.n_compare = earlier->txn.n_compare;
+	c->txn.n_success = earlier->txn.n_success;
+}

@@ -269,6 +269,35 @@ static void validate_either_form(struct api_request *r, const struct strategy *s
 	r->object = stored;
 }
 
+/* A namespace has further finalizers in its spec, which only /finalize removes (Kubernetes:
+ * ShouldDeleteNamespaceDuringUpdate). */
+static bool has_spec_finalizers(const struct api_request *r)
+{
+	return r->at.group[0] == '\0' && strcmp(r->at.resource, "namespaces") == 0 &&
+	       value_count(value_path(&r->object, "spec.finalizers")) > 0;
+}
+
+bool object_is_finalized(const struct api_request *r)
+{
+	const struct value *meta = value_get(&r->object, "metadata");
+
+	return value_get(meta, "deletionTimestamp") != NULL &&
+	       value_count(value_get(meta, "finalizers")) == 0 && !has_spec_finalizers(r) &&
+	       value_integer(value_get(meta, "deletionGracePeriodSeconds")) == 0;
+}
+
+/* A finalized object is validated with its allocations, but nothing would ever release them. */
+static struct err *allocate_for_update(struct api_request *r, const struct strategy *st,
+				       struct field_errors *errors)
+{
+	const struct commit before = r->commit;
+
+	TRY(st->allocate(r, r->attempt - 1, errors));
+	if (object_is_finalized(r))
+		commit_truncate(&r->commit, &before);
+	return NULL;
+}
+
 struct err *object_update(struct api_request *r, bool *ret_unchanged, struct bytes *ret_stored)
 {
 	const struct strategy *st = get_strategy(r);
@@ -312,7 +341,7 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 	}
 	TRY(rbac_check_escalation(r));
 	if (st->allocate != NULL && !status) {
-		TRY(st->allocate(r, r->attempt - 1, &errors));
+		TRY(allocate_for_update(r, st, &errors));
 		TRY(refuse_if_invalid(r, &errors));
 		*ret_stored = BYTES(NULL, 0);
 	}

@@ -79,28 +79,14 @@ struct err *api_check_revision(struct api_request *r, bool must_name_it)
 	return NULL;
 }
 
-/* A namespace has further finalizers in its spec, which only /finalize removes (Kubernetes:
- * ShouldDeleteNamespaceDuringUpdate). */
-static bool has_spec_finalizers(const struct api_request *r)
-{
-	return r->at.group[0] == '\0' && strcmp(r->at.resource, "namespaces") == 0 &&
-	       value_count(value_path(&r->object, "spec.finalizers")) > 0;
-}
-
 struct err *api_commit_update(struct api_request *r, bool *ret_done)
 {
 	const char *key = request_key(r, r->at.name);
-	const struct value *meta = value_get(&r->object, "metadata");
 	struct bytes stored;
 	bool same = false;
 
 	TRY(object_update(r, &same, &stored));
-	meta = value_get(&r->object, "metadata");
-	/* The update removed the last finalizer of a terminating object, so the object is deleted.
-	 */
-	if (value_get(meta, "deletionTimestamp") != NULL &&
-	    value_count(value_get(meta, "finalizers")) == 0 && !has_spec_finalizers(r) &&
-	    value_integer(value_get(meta, "deletionGracePeriodSeconds")) == 0) {
+	if (object_is_finalized(r)) {
 		commit_expect_revision(r->a, &r->commit, key, r->old_revision);
 		TRY(api_commit_delete(r, key));
 		return NULL;

@@ -132,6 +132,8 @@ struct err *object_create(struct api_request *r) MUST_CHECK;
 /* *ret_stored is the object in its storage encoding, or empty if it changed after it was encoded. */
 struct err *object_update(struct api_request *r, bool *ret_unchanged,
 			  struct bytes *ret_stored) MUST_CHECK;
+/* Whether r->object is terminating and waits for nothing more, so that its update deletes it. */
+bool object_is_finalized(const struct api_request *r);
 
 /* Compare uid and resourceVersion of r->object with the stored object. The uid in a patch is not a
  * precondition but validated as immutable. (update.c) */

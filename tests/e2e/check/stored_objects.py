@@ -372,6 +372,12 @@ def check_services():
     stores("new_type_with_fewer_ports", service.patch(spec={"type": "ClusterIP", "ports": allocated[:1]}), "spec.ports.0.nodePort", None)
     external = {"type": "ExternalName", "externalName": "a.test", "internalTrafficPolicy": "Local"}
     stores("external_name_has_no_policy", service.patch(spec=external), "spec.internalTrafficPolicy", None)
+
+    ending = create("v1", "Service", metadata={"finalizers": ["a.test/b"]}, spec={"type": "ExternalName", "externalName": "a.test"})
+    must(ending.delete())
+    spec = must(ending.patch(metadata={"finalizers": None}, spec={"type": "NodePort", "externalName": None, "ports": [{"port": 1}]}))["spec"]
+    again = {name: spec[name] for name in ("type", "clusterIP", "ports")}
+    stores("update_that_deletes_allocates_nothing", Object("v1", "Service").apply(spec=again), "spec.ports", spec["ports"])
     stores("external_name_keeps_no_address", shared.patch(spec={**external, "clusterIPs": None}), "spec.clusterIP", None)
     refuses("external_name_with_an_empty_policy", service.patch(spec={"ipFamilyPolicy": ""}), "spec.ipFamilyPolicy")
     stores("update_ignores_generate_name", service.patch(metadata={"generateName": "a.b"}), "metadata.generateName", "a.b")
