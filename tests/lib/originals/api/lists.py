@@ -56,6 +56,18 @@ def read_pages(pair, side, request):
     return page
 
 
+def read_count(pair, side, request):
+    """Whether a first page of one object tells the number of the others. The servers have other objects besides the story's."""
+    pair.send(side, request)
+    first = pair.receive(side)
+    rest = {"items": []}
+    if token := first.content["metadata"].get("continue"):
+        pair.send(side, dataclasses.replace(request, query={"continue": token}))
+        rest = pair.receive(side).content
+    content = {"miscounted": first.content["metadata"].get("remainingItemCount", 0) - len(rest.get("items") or ())}
+    return dataclasses.replace(first, content=content, owners=[])
+
+
 def run(story):
     chance, pair, objects = story.chance, story.pair, []
     for name in chance.sample(names_of(story), OBJECTS):
@@ -63,6 +75,9 @@ def run(story):
         labels = {key: chance.choice(values) for key, values in LABELS.items() if story.happens(0.6)}
         content["metadata"].update(name=name, labels={"story": story.name, **labels})
         objects.append(pair.ask(Request("POST", story.kind.collection, content, story.encoding())).content)
+    request = Request("GET", story.kind.collection, query={"limit": 1}, accept=chance.choice(ENCODINGS))  # Selectors hide the count.
+    pair.requests.append(request)
+    pair.compare(request, read_count(pair, 0, request), read_count(pair, 1, request))
     for _ in range(QUERIES):
         pair.kind = chance.choice(story.catalog.versions_of(story.kind))
         query = choose_selectors(story, objects)
