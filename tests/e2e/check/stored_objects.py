@@ -198,9 +198,11 @@ def check_metadata():
     must(space.delete())
     stores("second_delete_of_a_namespace", space.delete(propagationPolicy="Foreground"), "metadata.finalizers", None)
     space = create("v1", "Namespace", False, metadata={"finalizers": ["a.test/b"]})
-    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name}}))
+    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name, "finalizers": ["a.test/b"]}}))
     must(space.delete())
     stores("second_delete_of_a_finalized_namespace", space.delete(), "metadata.deletionGracePeriodSeconds", 0)
+    must(api.request("PUT", f"{space.path}/finalize", {"metadata": {"name": space.name, "finalizers": []}}))
+    check("finalize_removes_finalizers_of_the_metadata", api.request("GET", space.path).status == 404, "the namespace stays")
 
 
 def check_pods():
@@ -290,6 +292,7 @@ def check_workloads():
 
     spec = {"managedBy": "a.test/b", "completionMode": "Indexed", "completions": 2, "parallelism": 2,
             "template": {"spec": {**POD, "restartPolicy": "Never"}}}
+    refuses("manager_of_a_job_is_a_path", Object("batch/v1", "Job").apply(spec={**spec, "managedBy": "a.test/b c"}), "spec.managedBy")
     job = create("batch/v1", "Job", spec=spec)
     refuses("limit_of_zero_is_a_change", job.patch(spec={"backoffLimitPerIndex": 0}), "spec.backoffLimitPerIndex")
     must(job.patch("/status", status={"succeeded": 2, "startTime": "2020-01-01T00:00:00Z", "conditions": [{"type": "Suspended", "status": "True"}]}))
@@ -369,6 +372,12 @@ def check_services():
     stores("new_type_with_fewer_ports", service.patch(spec={"type": "ClusterIP", "ports": allocated[:1]}), "spec.ports.0.nodePort", None)
     external = {"type": "ExternalName", "externalName": "a.test", "internalTrafficPolicy": "Local"}
     stores("external_name_has_no_policy", service.patch(spec=external), "spec.internalTrafficPolicy", None)
+
+    ending = create("v1", "Service", metadata={"finalizers": ["a.test/b"]}, spec={"type": "ExternalName", "externalName": "a.test"})
+    must(ending.delete())
+    spec = must(ending.patch(metadata={"finalizers": None}, spec={"type": "NodePort", "externalName": None, "ports": [{"port": 1}]}))["spec"]
+    again = {name: spec[name] for name in ("type", "clusterIP", "ports")}
+    stores("update_that_deletes_allocates_nothing", Object("v1", "Service").apply(spec=again), "spec.ports", spec["ports"])
     stores("external_name_keeps_no_address", shared.patch(spec={**external, "clusterIPs": None}), "spec.clusterIP", None)
     refuses("external_name_with_an_empty_policy", service.patch(spec={"ipFamilyPolicy": ""}), "spec.ipFamilyPolicy")
     stores("update_ignores_generate_name", service.patch(metadata={"generateName": "a.b"}), "metadata.generateName", "a.b")
