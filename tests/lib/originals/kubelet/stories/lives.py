@@ -157,6 +157,13 @@ def never_starts_up(pair, rng):
     pair.agree("ended", has_ended)
 
 
+def fails_two_startup_probes(pair, rng):
+    probe = health_probe(pair) | {"exec": {"command": command("fail-once=first", "fail-once=second")}, "failureThreshold": rng.choice([2, 3])}
+    probe["initialDelaySeconds"] = probe["periodSeconds"]  # After a shorter delay, the agent excuses the first failure.
+    pair.create(pod(container(WAIT, "exit=1", startupProbe=probe), restartPolicy="Never"))
+    pair.agree("decided", lambda twin: is_ready(twin) or has_ended(twin))
+
+
 def has_readiness_gate(pair, rng):
     pair.create(pod(container(WAIT), readinessGates=[{"conditionType": "a.test/gate"}]))
     pair.agree("running", runs)
@@ -181,7 +188,8 @@ def gets_another_image(pair, rng):
 LIVES = {life.__name__: life for life in (
     fails_once, backs_off, init_fails_once, is_deleted_during_init, has_restart_rule, ends_in_part, outlives_its_job, ignores_its_signal,
     loses_liveness, loses_readiness, never_starts_up, has_readiness_gate, passes_its_deadline, gets_another_image,
-    stops_its_sidecars_last, mounts_an_image, nests_its_volumes, loses_its_host_path, awaits_a_restarted_sidecar, fails_its_hook_once)}
+    stops_its_sidecars_last, mounts_an_image, nests_its_volumes, loses_its_host_path, awaits_a_restarted_sidecar, fails_its_hook_once,
+    fails_two_startup_probes)}
 
 
 def live(pair, rng):
