@@ -154,11 +154,33 @@ def scaling_ends_without_new_sizes(ours, theirs):
 
 def recreate_awaits_a_relabeled_pod(ours, theirs):
     """Kubernetes 1.36 also finds the old pods by their owner, and so waits for a terminating one that has lost its label."""
-    if dig(ours.get("Deployment web"), "spec.strategy.type") != "Recreate" or dig(ours["Deployment web"], "status.replicas"):
+    own = ours.get("Deployment web")
+    if dig(own, "spec.strategy.type") != "Recreate":
         return False
+    image = dig(own, "spec.template.spec.containers")[0]["image"]
     running = [pod for pod in ours.values() if pod["kind"] == "Pod" and not is_ended(pod) and pod["metadata"].get("ownerReferences")]
-    are_relabeled = all(is_deleted(pod) and pod["metadata"]["labels"]["app"] != "web" for pod in running)
-    return running and are_relabeled and dig(theirs.get("Deployment web"), "status.updatedReplicas")
+    old = [pod for pod in running if pod["spec"]["containers"][0]["image"] != image or not dig(own, "status.replicas")]
+    are_relabeled = all(is_deleted(pod) and pod["metadata"]["labels"]["app"] != "web" for pod in old)
+    return old and are_relabeled and dig(theirs.get("Deployment web"), "status.updatedReplicas", 0) > dig(own, "status.updatedReplicas", 0)
+
+
+def budget_follows_the_scale(ours, theirs):
+    """Kubernetes watches only pods and budgets, and so misses a new scale until a pod changes."""
+    expected = dig(ours.get("PodDisruptionBudget web"), "status.expectedPods", 0)
+    scales = [item["spec"]["replicas"] for item in ours.values() if item["kind"] in ("Deployment", "StatefulSet")]
+    is_outdated = dig(theirs.get("PodDisruptionBudget web"), "status.expectedPods", 0) != expected
+    return scales == [expected] and is_outdated and differ_only_in(ours, theirs, "PodDisruptionBudget web.status")
+
+
+def stopped_pod_fails_no_job(ours, theirs):
+    """Kubernetes applies FailJob also to the exit code of a pod that the Job has stopped itself, because its index was removed."""
+    our_reasons, their_reasons = ([c.get("reason") for c in dig(items.get("Job web"), "status.conditions", [])] for items in (ours, theirs))
+    if "PodFailurePolicy" in our_reasons or "PodFailurePolicy" not in their_reasons:
+        return False
+    message = theirs["Job web"]["status"]["conditions"][their_reasons.index("PodFailurePolicy")]["message"]
+    named = [pod for pod in ours.values() if pod["kind"] == "Pod" and is_ended(pod) and f"/{pod['metadata']['name']} " in message]
+    indexes = [int(pod["metadata"]["labels"].get("batch.kubernetes.io/job-completion-index", -1)) for pod in named]
+    return any(index >= dig(ours["Job web"], "spec.completions", 0) for index in indexes)
 
 
 def endpoint_texts(items, ignored_addresses=()):
@@ -211,4 +233,5 @@ def taint_disrupts_no_terminating_pod(ours, theirs):
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
                lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
                taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes,
-               recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice, quick_rollback_is_progress]
+               recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice, quick_rollback_is_progress, budget_follows_the_scale,
+               stopped_pod_fails_no_job]
