@@ -46,7 +46,8 @@ FAULTS_OF_KUBERNETES = {
     "It fails to merge some strategic patches": [symptoms.strategic_patch_without_internal_error],
     "It stores some nulls of a strategic patch as values": [symptoms.strategic_null_always_removes],
     "It cuts or drops numbers that do not fit their field": [
-        symptoms.patch_does_not_cut_numbers, symptoms.scale_does_not_cut_numbers, symptoms.applied_generation_is_whole],
+        symptoms.patch_does_not_cut_numbers, symptoms.scale_does_not_cut_numbers, symptoms.applied_generation_is_whole,
+        symptoms.applied_string_with_a_format_is_text],
     "It cannot apply the scale of a custom kind": [symptoms.apply_to_the_scale_of_a_custom_kind],
     "It keeps a grace period on an object that an apply creates": [symptoms.new_object_has_no_grace_period],
     "It prunes an applied object that has only empty lists": [symptoms.applied_empty_list_keeps_its_parent],

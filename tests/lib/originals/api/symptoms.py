@@ -475,6 +475,19 @@ def applied_generation_is_whole(d):
             and isinstance(trees.get(d.request.body, "metadata", "generation"), float))
 
 
+def applied_string_with_a_format_is_text(d):
+    """Kubernetes lets an apply have any scalar there, and so overlooks a number in a part that the write ignores."""
+    if not is_apply(d) or not d.kind.is_custom or d.ours.status != 500 or not d.theirs.is_success:
+        return False
+    for path, value in trees.walk(d.request.body):
+        schema = d.kind.schema
+        for step in path:
+            schema = schema.get("properties", {}).get(step) or schema.get("items", {})
+        if schema.get("type") == "string" and "format" in schema and isinstance(value, (int, float)) and trees.get(d.theirs.content, *path) != value:
+            return True
+    return False
+
+
 def new_object_has_no_grace_period(d):
     """Kubernetes drops deletionGracePeriodSeconds from a new object too, unless an apply creates it."""
     return is_apply(d) and not d.before and only_at(d, r"^\.metadata\.deletionGracePeriodSeconds$")
