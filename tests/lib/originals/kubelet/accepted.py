@@ -181,6 +181,12 @@ def defaults_in_a_user_namespace(d):
     return d.pair.spec.get("hostUsers") is False and d.agent in ("0\t65535\n", "41777 0:0", "tmpfs rw,nosuid,nodev,noexec,relatime")
 
 
+@accept(r".*: SigIgn")
+def signals_of_the_c_library(d):
+    """glibc's posix_spawn, which starts this test in ./runtests, ignores the signals 32 and 33. containerd passes that on."""
+    return d.kubelet and d.agent and int(d.kubelet, 16) & ~(3 << 31) == int(d.agent, 16)
+
+
 @accept(r"event Warning Unhealthy \S+ Readiness probe (failed|errored)")
 def failure_with_a_broken_body(d):
     """kubelet discards the result although the status has shown a failure."""
