@@ -29,7 +29,7 @@ DELIBERATE = {
         symptoms.applied_empty_value_stays, symptoms.emptied_map_stays_for_its_owner, symptoms.apply_leaves_no_husk, symptoms.husk_refuses_no_apply,
         symptoms.applied_null_leaves_no_husk],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
-    "The right to finalize a namespace is none to change its metadata": [symptoms.finalize_keeps_metadata],
+    "The right to finalize a namespace is none to change its labels, annotations or owners": [symptoms.finalize_keeps_metadata],
     "A device plugin cannot block the status of a pod": [symptoms.health_of_devices_is_not_checked],
 }
 
