@@ -90,6 +90,13 @@ static void replace_old_pods(struct daemons *d)
 		remove_pod(d, candidates[i]);
 }
 
+/* NoSchedule comes after two seconds of silence, and NoExecute when the node counts as lost. */
+static bool is_unreachable(const struct daemons *d, const struct daemon_node *n, const char *effect)
+{
+	return taint_find(value_path(cache_read(d->rc->arena, n->row), "spec.taints"),
+			  TAINT_UNREACHABLE, effect) != NULL;
+}
+
 static void create_surge_pods(struct daemons *d)
 {
 	int64_t surging = 0;
@@ -100,10 +107,9 @@ static void create_surge_pods(struct daemons *d)
 	for (size_t i = 0; i < d->node_count; i++) {
 		const struct cache_row *fresh, *old;
 
-		if (!find_pods(d, &d->nodes[i], &fresh, &old)) {
-			surging++;
-		} else if (old != NULL && fresh != NULL) {
-			surging++;
+		if (!find_pods(d, &d->nodes[i], &fresh, &old) || (old != NULL && fresh != NULL)) {
+			/* A lost node keeps its old Pod, and would hold up the update for ever. */
+			surging += !is_unreachable(d, &d->nodes[i], TAINT_NO_EXECUTE);
 		} else if (old != NULL && d->nodes[i].should_run) {
 			if (is_unhealthy(d, old))
 				d->create[d->create_count++] = d->nodes[i].row;
@@ -113,13 +119,6 @@ static void create_surge_pods(struct daemons *d)
 	}
 	for (size_t i = 0; i < count && surging < d->surge_max; i++, surging++)
 		d->create[d->create_count++] = candidates[i];
-}
-
-/* A node gets this taint after two seconds of silence, and may be back a moment later. */
-static bool is_unreachable(const struct daemons *d, const struct daemon_node *n)
-{
-	return taint_find(value_path(cache_read(d->rc->arena, n->row), "spec.taints"),
-			  TAINT_UNREACHABLE, TAINT_NO_SCHEDULE) != NULL;
 }
 
 /*
@@ -138,7 +137,8 @@ static void remove_irreplaceable_pods(struct daemons *d)
 	}
 	for (size_t i = 0; i < d->node_count; i++) {
 		if (d->nodes[i].should_run || !find_pods(d, &d->nodes[i], &fresh, &old) ||
-		    old == NULL || fresh != NULL || is_unreachable(d, &d->nodes[i]))
+		    old == NULL || fresh != NULL ||
+		    is_unreachable(d, &d->nodes[i], TAINT_NO_SCHEDULE))
 			continue;
 		if (!daemon_is_available(d, old) || spare-- > 0)
 			remove_pod(d, old);

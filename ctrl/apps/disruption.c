@@ -502,7 +502,8 @@ static void enqueue_of_owner(struct enqueue *e, const struct cache_row *old,
 	if (e->all || (old != NULL && row != NULL && old->generation == row->generation))
 		return;
 	/* The ReplicaSet of a Deployment does not matter, once both are known. */
-	if (old != NULL && row != NULL && row->controller != NULL)
+	if (old != NULL && row != NULL && row->controller != NULL &&
+	    kind_of_owner(row->controller) == KIND_DEPLOYMENT)
 		return;
 	enqueue_of_owned(e, owner);
 	for (const struct cache_row *r = cache_owned(e->kinds[KIND_REPLICA_SET], owner->uid, &at);

@@ -398,6 +398,12 @@ static void enqueue_controllers_of_node(struct enqueue *e, const struct cache_ro
 	lost_pods_enqueue(e, KIND_REPLICATION_CONTROLLER, old, row);
 }
 
+/*
+ * A quota can refuse the successor of a lost Pod for minutes, until that Pod is evicted, and nothing
+ * wakes the key when there is room again.
+ */
+#define RETRY_MS_MAX (60 * 1000)
+
 const struct controller replica_set_controller = {
 	.name = "replicaset-controller",
 	.account = "replicaset-controller",
@@ -407,6 +413,7 @@ const struct controller replica_set_controller = {
 		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL },
 		     { KIND_DEPLOYMENT, NULL },
 		     { KIND_NAMESPACE, NULL } },
+	.backoff_ms_max = RETRY_MS_MAX,
 	.reconcile = replica_set_reconcile,
 };
 
@@ -419,5 +426,6 @@ const struct controller replication_controller_controller = {
 		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL },
 		     { KIND_DEPLOYMENT, NULL },
 		     { KIND_NAMESPACE, NULL } },
+	.backoff_ms_max = RETRY_MS_MAX,
 	.reconcile = replication_controller_reconcile,
 };

@@ -79,6 +79,9 @@ void stateful_create(struct stateful *s, int64_t ordinal)
 		value_set(a, spec, "subdomain", *value_get(s->spec, "serviceName"));
 	stateful_add_volumes(s, spec, ordinal);
 	op = plan_create(s->rc->plan, kind_resource(KIND_POD), kind_message(KIND_POD), &pod);
+	/* A Pod of that name that is not ours, such as a relabeled one, must not stop other ordinals. */
+	op->alone =
+		s->parallel && cache_get(reconcile_kind(s->rc, KIND_POD), s->row->ns, name) != NULL;
 	op->on_success = (struct plan_op_event){
 		s->about, EVENT_NORMAL, "SuccessfulCreate",
 		arena_printf(a, "create Pod %s in StatefulSet %s successful", name, s->row->name)

@@ -240,6 +240,25 @@ TEST(lost_pods, a_deployment_that_allows_no_surge_gets_no_second_pod)
 	}
 }
 
+TEST(lost_pods, a_refused_replacement_is_tried_each_minute)
+{
+	const int refusals = 22; /* Doubled so often, the delay would be 1000 s. */
+	struct world w;
+
+	start(&w, "", "");
+	fake_client_fail(&w.client, &(struct fake_fault){ .verb = "create",
+							  .resource = "pods",
+							  .code = ERR_FORBIDDEN,
+							  .message = "exceeded quota",
+							  .times = refusals });
+	set_machine(&w, NODE_MACHINE_LOST);
+	world_run(&w, 5 * 60 * 1000);
+	CHECK(has_text(&w, "replicasets.apps", "r", "status.conditions", "exceeded quota"));
+	world_run(&w, 6 * 60 * 1000);
+	CHECK(!has_text(&w, "replicasets.apps", "r", "status.conditions", "exceeded quota"));
+	world_deinit(&w);
+}
+
 TEST(lost_pods, evictions_begin_after_the_usual_grace_period)
 {
 	struct world w;

@@ -124,6 +124,29 @@ TEST(disruption, reads_the_scale_of_custom_kinds)
 	world_deinit(&w);
 }
 
+TEST(disruption, follows_the_scale_of_a_set_that_an_operator_owns)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, "{'apiVersion':'v1','kind':'ConfigMap','metadata':{'name':'o','namespace':'n'"
+		      ",'uid':'u-o'}}");
+	world_put(&w, WORKLOAD("StatefulSet", "s", "'replicas':3,"));
+	world_change(&w, "statefulsets.apps", "s",
+		     "{'metadata':{'ownerReferences':[{'apiVersion':'v1','kind':'ConfigMap','name':"
+		     "'o','uid':'u-o','controller':true}]}}");
+	world_put(&w, "{'apiVersion':'policy/"
+		      "v1','kind':'PodDisruptionBudget','metadata':{'name':'b','namespace':'n'},"
+		      "'spec':{'maxUnavailable':1,'selector':{'matchLabels':{'a':'b'}}}}");
+	world_run(&w, 1000);
+	/* Its first pod is not ready, so no pod changes. */
+	world_change(&w, "statefulsets.apps", "s", "{'spec':{'replicas':5}}");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "poddisruptionbudgets.policy", "n", "b", "status.expectedPods"),
+		  "5");
+	world_deinit(&w);
+}
+
 #define CPU_VALUE                                                                                  \
 	"{\"type\":\"Resource\",\"resource\":{\"name\":\"cpu\",\"target\":{\"type\":"              \
 	"\"AverageValue\",\"averageValue\":\"200m\"}}}"

@@ -383,6 +383,25 @@ TEST(stateful_set, only_owns_pods_with_its_name)
 	world_deinit(&w);
 }
 
+TEST(stateful_set, a_taken_name_stops_only_an_ordered_set)
+{
+	for (int is_parallel = 0; is_parallel < 2; is_parallel++) {
+		struct world w;
+
+		world_start(&w);
+		world_put(
+			&w,
+			"{'apiVersion':'v1','kind':'Pod','metadata':{'name':'s-0','namespace':'n'},"
+			"'spec':{'containers':[{'name':'c','image':'i'}]}}");
+		world_put(&w,
+			  WORKLOAD("StatefulSet", "s", "'replicas':3,'podManagementPolicy':'%s',"),
+			  is_parallel ? "Parallel" : "OrderedReady");
+		world_run(&w, 1000);
+		CHECK_INT(fake_client_count(&w.client, "pods"), is_parallel ? 3 : 1);
+		world_deinit(&w);
+	}
+}
+
 TEST(stateful_set, billions_of_replicas_are_created_from_the_lowest_ordinal)
 {
 	struct world w;
@@ -639,6 +658,46 @@ TEST(daemon_set, an_update_removes_old_pods_from_nodes_that_take_no_new_ones)
 			  "{\"x\":\"1\"}");
 		world_deinit(&w);
 	}
+}
+
+static void make_containers_ready(void *data, const char *ns, const char *name)
+{
+	(void)ns;
+	world_change(data, "pods", name,
+		     "{'status':{'phase':'Running','conditions':[{'type':'Ready','status':'True'},"
+		     "{'type':'ContainersReady','status':'True'}]}}");
+}
+
+TEST(daemon_set, an_update_with_max_surge_passes_a_lost_node)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	fake_client_put(&w.client, NODE("y"));
+	fake_client_put(&w.client, WORKLOAD("DaemonSet", "d", ""));
+	world_change(
+		&w, "daemonsets.apps", "d",
+		"{'spec':{'updateStrategy':{'rollingUpdate':{'maxUnavailable':0,'maxSurge':1}}}}");
+	world_run(&w, 1000);
+	fake_client_each(&w.client, "pods", make_containers_ready, &w);
+	world_change(&w, "daemonsets.apps", "d", NEW_TEMPLATE);
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 3);
+	for (int seconds = 1; seconds < 120; seconds += 10) {
+		/* Only y reports. */
+		fake_client_change(
+			&w.client, "nodes", "", "y",
+			arena_printf(&w.arena,
+				     "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":"
+				     "\"True\","
+				     "\"lastHeartbeatTime\":\"2026-01-01T00:%02d:%02dZ\"}]}}",
+				     seconds / 60, seconds % 60));
+		world_run(&w, 10000);
+	}
+	CHECK(strstr(world_field(&w, "nodes", "", "x", "spec.taints"), "NoExecute") != NULL);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 4);
+	world_deinit(&w);
 }
 
 TEST(daemon_set, tolerates_a_lost_node_forever_whatever_the_template_says)
