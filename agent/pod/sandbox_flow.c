@@ -155,7 +155,7 @@ static void record_success(struct sandbox_flow *f)
 	r->retry_delay_ms = 0;
 	switch (f->type) {
 	case POD_SET_UP_VOLUMES:
-		r->volumes_ready = volume_plan_same_use(&f->tree->pod, &w->tree->pod);
+		r->volumes_ready = volume_plan_is_current(&f->tree->pod, &w->tree->pod);
 		break;
 	case POD_CREATE_SANDBOX:
 		r->sandbox = SANDBOX_READY;
@@ -366,21 +366,32 @@ static void run_make_dirs(struct loop_job *job)
 		f->err = log_place_open(f->dir, f->logs, NULL);
 }
 
-/* Does not touch an unchanged file: running containers have it mounted and must never see it
- * empty. */
-static struct err *write_if_changed(const char *path, struct bytes text)
+/*
+ * Running containers have the file mounted. They must not see it empty, and may have changed it. So it
+ * is written only if the text differs from the last time, of which NAME.generated is a copy.
+ */
+static struct err *write_etc_file(struct arena *a, const char *dir, const char *name,
+				  struct bytes text)
 {
-	return file_has_content(path, text) ? NULL : file_write(path, text, 0644);
+	const char *path = arena_printf(a, "%s/%s", dir, name);
+	const char *copy = arena_printf(a, "%s.generated", path);
+
+	if (file_has_content(copy, text) && access(path, F_OK) == 0)
+		return NULL;
+	if (!file_has_content(path, text))
+		TRY(file_write(path, text, 0644));
+	return file_write(copy, text, 0644);
 }
 
 static struct err *write_etc(struct sandbox_flow *f, struct arena *a)
 {
+	const char *dir = arena_printf(a, "%s/etc", f->dir);
 	const char *hostname = arena_printf(a, "%s\n", f->hostname);
 
-	TRY(dir_make(arena_printf(a, "%s/etc", f->dir), 0755));
-	TRY(write_if_changed(arena_printf(a, "%s/etc/hosts", f->dir), buf_bytes(&f->hosts)));
-	TRY(write_if_changed(arena_printf(a, "%s/etc/resolv.conf", f->dir), buf_bytes(&f->resolv)));
-	return write_if_changed(arena_printf(a, "%s/etc/hostname", f->dir), BYTES_STR(hostname));
+	TRY(dir_make(dir, 0755));
+	TRY(write_etc_file(a, dir, "hosts", buf_bytes(&f->hosts)));
+	TRY(write_etc_file(a, dir, "resolv.conf", buf_bytes(&f->resolv)));
+	return write_etc_file(a, dir, "hostname", BYTES_STR(hostname));
 }
 
 static void run_write_files(struct loop_job *job)

@@ -64,7 +64,7 @@ static void count_phases(const struct pod_record *r, struct phase_counts *n)
 		}
 		if (c->sidecar) {
 			/* Sidecars only matter until they have started. */
-			if (is_waiting(c) && !c->last.exists)
+			if (is_waiting(c) && !c->last.exists && !c->end.exists)
 				n->pending_init++;
 			continue;
 		}

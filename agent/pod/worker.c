@@ -345,6 +345,12 @@ struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum ob
 	return w;
 }
 
+static void check_volumes(struct pod_worker *w, const struct pod_tree *next)
+{
+	if (w->record.volumes_ready && !volume_plan_is_current(&w->tree->pod, &next->pod))
+		w->record.volumes_ready = false;
+}
+
 void pod_worker_allocate(struct pod_worker *w)
 {
 	struct pod_tree *tree = NULL;
@@ -352,6 +358,7 @@ void pod_worker_allocate(struct pod_worker *w)
 
 	ASSERT(e == NULL); /* The same bytes were decoded before. */
 	record_set(&w->record.allocated, tree->desired);
+	check_volumes(w, tree);
 	pod_back_offs_reset(&w->record, &tree->pod);
 	pod_tree_unref(w->tree);
 	w->tree = tree;
@@ -426,12 +433,7 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 	changed = any_member_differs(w->tree, tree, desired_members, ARRAY_SIZE(desired_members)) ||
 		  strcmp(w->tree->desired, tree->desired) != 0;
 
-	/* Labels and annotations are visible in downward API files, so the volumes are set up
-	 * again. */
-	if (w->record.volumes_ready && value_count(value_path(&tree->pod, "spec.volumes")) > 0 &&
-	    (any_member_differs(w->tree, tree, desired_members, 2) ||
-	     !volume_plan_same_use(&w->tree->pod, &tree->pod)))
-		w->record.volumes_ready = false;
+	check_volumes(w, tree);
 	check_ephemeral_count(w, tree);
 	pod_back_offs_reset(&w->record, &tree->pod);
 	pod_tree_unref(w->tree);

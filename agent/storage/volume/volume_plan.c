@@ -338,17 +338,60 @@ const struct value *volume_plan_without_unused(struct arena *a, const struct val
 	return copy;
 }
 
-bool volume_plan_same_use(const struct value *before, const struct value *after)
+static bool is_same_at(struct arena *a, const struct value *before, const struct value *after,
+		       const char *path)
 {
-	scoped_arena a = { 0 };
+	const struct value *was = value_path(before, path), *is = value_path(after, path);
+
+	if (value_count(was) == 0 && value_count(is) == 0)
+		return true;
+	return was != NULL && is != NULL && value_equal(a, was, is);
+}
+
+static bool has_resource_item(const struct value *source)
+{
+	VALUE_FOR(item, value_path(source, "downwardAPI.items"))
+		if (value_get(item, "resourceFieldRef") != NULL)
+			return true;
+	return false;
+}
+
+static bool shows_resources(const struct value *pod)
+{
+	VALUE_FOR(volume, value_path(pod, "spec.volumes")) {
+		if (has_resource_item(volume))
+			return true;
+		VALUE_FOR(source, value_path(volume, "projected.sources"))
+			if (has_resource_item(source))
+				return true;
+	}
+	return false;
+}
+
+static bool has_same_use(struct arena *a, const struct value *before, const struct value *after)
+{
 	struct value was, is;
 
 	if (value_count(value_path(after, "spec.ephemeralContainers")) == 0)
 		return true;
-	arena_init(&a, 512);
-	was = list_used(&a, before);
-	is = list_used(&a, after);
+	was = list_used(a, before);
+	is = list_used(a, after);
 	return value_count(&was) == value_count(&is);
+}
+
+bool volume_plan_is_current(const struct value *before, const struct value *after)
+{
+	scoped_arena a = { 0 };
+
+	if (before == after || value_count(value_path(after, "spec.volumes")) == 0)
+		return true;
+	if (shows_resources(after) && !(is_same_at(&a, before, after, "spec.resources") &&
+					is_same_at(&a, before, after, "spec.initContainers") &&
+					is_same_at(&a, before, after, "spec.containers")))
+		return false;
+	return is_same_at(&a, before, after, "metadata.labels") &&
+	       is_same_at(&a, before, after, "metadata.annotations") &&
+	       has_same_use(&a, before, after);
 }
 
 const struct volume *volume_plan_find(const struct volume_plan *p, const char *name)

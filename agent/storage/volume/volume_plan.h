@@ -70,8 +70,11 @@ struct err *volume_plan_make(struct arena *a, const struct value *pod,
  * hold a disk nor keep the pod waiting. Borrows from the pod.
  */
 const struct value *volume_plan_without_unused(struct arena *a, const struct value *pod);
-/* Whether two versions of a pod use the same volumes; an ephemeral container can add to them. */
-bool volume_plan_same_use(const struct value *before, const struct value *after);
+/*
+ * Whether volumes that were set up for one version of a pod also suit the next. Files of the downward
+ * API show labels, annotations and resources, and an ephemeral container can use further volumes.
+ */
+bool volume_plan_is_current(const struct value *before, const struct value *after);
 const struct volume *volume_plan_find(const struct volume_plan *p, const char *name);
 /* Name of the first volume that needs an object; "" = none. */
 const char *volume_plan_user(const struct volume_plan *p, const struct volume_source *source);

@@ -25,6 +25,7 @@
 #include "agent/pod/pod.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "base/stable_hash.h"
 #include "daemon/config/config_agent.h"
 #include "daemon/control_clock.h"
 #include "edge/link/messages.h"
@@ -57,7 +58,6 @@ struct driver {
 	struct buf line;
 	uint64_t began_ms;
 	const char *dir, *rootfs;
-	int next_ip;
 	bool closing, closed;
 };
 static const struct config_agent keys = { .cluster_dns = "",
@@ -251,7 +251,9 @@ static void network_add(struct pod_network *n, struct pod_network_request *r)
 	}
 	snprintf(path, sizeof(path), "%s/network-%s", d.dir, r->name);
 	close(open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
-	snprintf(r->ips[0], sizeof(r->ips[0]), "10.88.0.%d", 2 + d.next_ip++ % 250);
+	/* Like a real network, it gives a pod the same address after a restart of the agent. */
+	snprintf(r->ips[0], sizeof(r->ips[0]), "10.88.0.%d",
+		 (int)(2 + stable_hash(BYTES_STR(r->uid)) % 250));
 	r->ip_count = 1;
 	later(network_done, r, NULL);
 }

@@ -109,6 +109,8 @@ TEST(pod_status, computes_the_phase)
 		{ "Never", "i0 sT c0 d0", "Running" },
 		{ "Never", "i0 s0 c0 d0", "Succeeded" },
 		{ "Never", "i0 s0 c0 d1", "Failed" },
+		{ "Never", "i0 sA0 c0 d0", "Succeeded" },
+		{ "Never", "i0 sW0 c0 d0", "Succeeded" },
 		{ "Never", "i0 sR c0 dR", "Running" },
 	};
 

@@ -77,6 +77,40 @@ TEST(volume_plan, rejects_unsupported_volumes)
 	}
 }
 
+TEST(volume_plan, is_outdated_by_what_files_can_show)
+{
+	static const char disk[] = "{\"name\":\"v\",\"emptyDir\":{}}";
+#define LIMIT_FILE                                                                                 \
+	"\"downwardAPI\":{\"items\":[{\"path\":\"m\",\"resourceFieldRef\":{\"resource\":\"limits." \
+	"memory\"}}]}"
+	static const struct {
+		const char *volumes, *changed;
+		bool is_current;
+	} cases[] = {
+		{ "", "metadata.labels", true },
+		{ disk, "metadata", true },
+		{ disk, "metadata.labels", false },
+		{ disk, "metadata.annotations", false },
+		{ disk, "spec.containers", true },
+		{ "{\"name\":\"v\"," LIMIT_FILE "}", "metadata", true },
+		{ "{\"name\":\"v\"," LIMIT_FILE "}", "spec.containers", false },
+		{ "{\"name\":\"v\",\"projected\":{\"sources\":[{" LIMIT_FILE "}]}}",
+		  "spec.containers", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_arena a = { 0 };
+		struct value before = pod_with(&a, cases[i].volumes),
+			     after = pod_with(&a, cases[i].volumes);
+		struct value *changed = value_path(&after, cases[i].changed);
+
+		if (changed->type == VALUE_LIST)
+			changed = value_path(value_at(changed, 0), "resources.limits");
+		value_set_str(&a, changed, "memory", "32Mi");
+		CHECK_INT(volume_plan_is_current(&before, &after), cases[i].is_current);
+	}
+}
+
 TEST(volume_plan, a_memory_volume_has_the_smallest_of_all_limits)
 {
 	static const struct {
