@@ -6,6 +6,8 @@ import re
 from pods import is_active, is_deleted, is_ended, is_ready
 from view import differences, dig, node_of, text_of
 
+BUDGET = "PodDisruptionBudget web"
+
 # ---- Fields that are left out of a view. The story goes on. ----
 
 
@@ -34,7 +36,8 @@ def start_of_suspended_job(job):
 
 def progress_without_pods(deployment):
     """In both, it depends on whether the controller has seen the old pods go one by one or all at once."""
-    if deployment["spec"]["strategy"]["type"] == "Recreate" and "replicas" not in deployment["status"]:
+    spec = deployment["spec"]
+    if spec["strategy"]["type"] == "Recreate" and not spec.get("paused") and "replicas" not in deployment["status"]:
         remove_condition(deployment, "Progressing")
 
 
@@ -57,6 +60,14 @@ def differ_only_in(ours, theirs, *prefixes):
     return all(path.startswith(prefixes) for path, _, _ in differences(ours, theirs))
 
 
+def ordinal_of(key):
+    return int(re.search(r"web-(\d+)", key)[1])
+
+
+def revision_of(pod):
+    return pod["metadata"]["labels"]["controller-revision-hash"]
+
+
 def on_delete_update_completes(ours, theirs):
     """Since 1.37, a StatefulSet with OnDelete completes its update too."""
     own = ours.get("StatefulSet web")
@@ -64,7 +75,7 @@ def on_delete_update_completes(ours, theirs):
         return False
     status = own["status"]
     is_complete = all(status.get(count, 0) == own["spec"]["replicas"] for count in ("replicas", "updatedReplicas", "readyReplicas"))
-    return (is_complete and status["currentRevision"] == status["updateRevision"]
+    return (is_complete and ours.keys() <= theirs.keys() and status["currentRevision"] == status["updateRevision"]
             and status["currentRevision"] != dig(theirs.get("StatefulSet web"), "status.currentRevision")
             and differ_only_in(ours, theirs, "StatefulSet web.status.current", "ControllerRevision "))
 
@@ -76,10 +87,19 @@ def unready_old_pods_are_replaced(ours, theirs):
         return False
     first = dig(original, "spec.ordinals.start", 0) + dig(original, "spec.updateStrategy.rollingUpdate.partition", 0)
     waiting = [key for key, pod in theirs.items() if pod["kind"] == "Pod" and not (is_ready(pod) or is_deleted(pod) or is_ended(pod))
-               and int(pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"]) >= first
-               and pod["metadata"]["labels"]["controller-revision-hash"] != original["status"]["updateRevision"]]
-    are_replaced = all(ours.get(key) != theirs[key] for key in waiting)
+               and ordinal_of(key) >= first
+               and revision_of(pod) != original["status"]["updateRevision"]]
+    are_replaced = all(key in ours and (is_deleted(ours[key]) or revision_of(ours[key]) == original["status"]["updateRevision"]) for key in waiting)
     return waiting and are_replaced and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *waiting)
+
+
+def taken_name_stops_no_other_ordinal(ours, theirs):
+    """While an orphan holds the name of a pod, a Parallel StatefulSet of Kubernetes neglects the ordinals of later batches."""
+    taken = [ordinal_of(key) for key, pod in ours.items() if pod["kind"] == "Pod" and not pod["metadata"].get("ownerReferences")]
+    if dig(ours.get("StatefulSet web"), "spec.podManagementPolicy") != "Parallel" or not taken:
+        return False
+    later = [key for key in ours | theirs if key.startswith(("Pod ", "PersistentVolumeClaim ")) and ordinal_of(key) > min(taken)]
+    return differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *later)
 
 
 def deleted_set_gets_no_revision(ours, theirs):
@@ -92,7 +112,8 @@ def deleted_set_gets_no_revision(ours, theirs):
 def adopted_daemon_is_outdated(ours, theirs):
     """Kubernetes takes the pod of an earlier DaemonSet for updated if their templates happen to have the same number."""
     original = theirs.get("DaemonSet web")
-    if not original or not differ_only_in(ours, theirs, "DaemonSet web.status", "Pod ", "Endpoint", "PodDisruptionBudget "):
+    effects = ["Pod "] if dig(original, "spec.updateStrategy.type") == "RollingUpdate" else []
+    if not original or not differ_only_in(ours, theirs, "DaemonSet web.status", *effects):
         return False
     number = original["metadata"]["annotations"]["deprecated.daemonset.template.generation"]
     containers = dig(original, "spec.template.spec.containers")
@@ -108,16 +129,26 @@ def lone_replica_set_spreads(ours, theirs):
     """Scaling down prefers pods that share a node. Kubernetes applies that rule only to ReplicaSets that have an owner."""
     if "ReplicaSet web" not in ours or not differ_only_in(ours, theirs, "Pod ", "Endpoint"):
         return False
-    our_addresses, their_addresses = (sorted(dig(pod, "status.podIP", "") for pod in remaining_pods(items)) for items in (ours, theirs))
+    if sorted(map(is_ready, remaining_pods(ours))) != sorted(map(is_ready, remaining_pods(theirs))):
+        return False
+    our_addresses = [dig(pod, "status.podIP", "") for pod in remaining_pods(ours)]
     only_they_keep = [pod for pod in remaining_pods(theirs) if dig(pod, "status.podIP", "") not in our_addresses]
     nodes = [dig(pod, "spec.nodeName") for pod in ours.values() if pod["kind"] == "Pod"]
-    return len(our_addresses) == len(their_addresses) and only_they_keep and all(nodes.count(dig(pod, "spec.nodeName")) > 1 for pod in only_they_keep)
+    return only_they_keep and all(nodes.count(dig(pod, "spec.nodeName")) > 1 for pod in only_they_keep)
 
 
-def replacement_is_no_progress(ours, theirs):
+def progress_of(items):
+    status = dig(items.get("Deployment web"), "status", {})
+    updated = status.get("updatedReplicas", 0)
+    return updated, updated - status.get("replicas", 0), status.get("readyReplicas", 0), status.get("availableReplicas", 0)
+
+
+def replacement_is_no_progress(ours, theirs, before):
     """A ReplicaSet of Kubernetes reports a missing pod before its successor, which a stalled rollout takes for progress."""
-    changes = [(our, their) for path, our, their in differences(ours, theirs) if not path.endswith(".message")]
-    return changes in ([("FoundNewReplicaSet", "ReplicaSetUpdated")], [("DeploymentResumed", "ReplicaSetUpdated"), ("Unknown", "True")])
+    our, their, earlier = ({c["type"]: c for c in dig(items.get("Deployment web"), "status.conditions", [])}.get("Progressing")
+                           for items in (ours, theirs, before))
+    has_stalled = our == earlier and all(now <= then for now, then in zip(progress_of(ours), progress_of(before)))
+    return has_stalled and dig(their, "reason") == "ReplicaSetUpdated" and differ_only_in(ours, theirs, "Deployment web.status.conditions[1]")
 
 
 def quick_rollback_is_progress(ours, theirs):
@@ -125,7 +156,8 @@ def quick_rollback_is_progress(ours, theirs):
     changes = [(our, their) for path, our, their in differences(ours, theirs) if not path.endswith(".message")]
     status = dig(theirs.get("Deployment web"), "status", {})
     is_replaced = status.get("replicas") == status.get("updatedReplicas") and not status.get("availableReplicas")
-    return is_replaced and changes == [("ReplicaSetUpdated", "NewReplicaSetAvailable")]
+    named = {text.split('"')[1] for path, *texts in differences(ours, theirs) if path.endswith(".message") for text in texts if '"' in str(text)}
+    return is_replaced and len(named) == 2 and changes == [("ReplicaSetUpdated", "NewReplicaSetAvailable")]
 
 
 def pod_follows_its_deleted_claim(ours, theirs):
@@ -133,7 +165,12 @@ def pod_follows_its_deleted_claim(ours, theirs):
     if dig(ours.get("StatefulSet web"), "spec.persistentVolumeClaimRetentionPolicy.whenScaled") != "Delete":
         return False
     added = sorted(ours.keys() - theirs.keys())
-    return [ours[key]["kind"] for key in added] == ["PersistentVolumeClaim", "Pod"] and differ_only_in(ours, theirs, "StatefulSet web.status", *added)
+    if [ours[key]["kind"] for key in added] != ["PersistentVolumeClaim", "Pod"]:
+        return False
+    spec, ordinal = ours["StatefulSet web"]["spec"], ordinal_of(added[1])
+    start = dig(spec, "ordinals.start", 0)
+    has_its_turn = spec["podManagementPolicy"] == "Parallel" or all(is_ready(ours.get(f"Pod web-{earlier}", {})) for earlier in range(start, ordinal))
+    return has_its_turn and start <= ordinal < start + spec["replicas"] and differ_only_in(ours, theirs, "StatefulSet web.status", *added)
 
 
 def pause_keeps_the_last_replica_set(ours, theirs):
@@ -143,13 +180,15 @@ def pause_keeps_the_last_replica_set(ours, theirs):
     return spec.get("paused") and spec["revisionHistoryLimit"] == 0 and spec["replicas"] > 0 and (our_sizes, their_sizes) == ([spec["replicas"]], [])
 
 
+def is_scaling(items):
+    desired = {item["metadata"]["annotations"].get("deployment.kubernetes.io/desired-replicas") for item in items.values()
+               if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0}
+    return bool(desired - {None, str(dig(items.get("Deployment web"), "spec.replicas"))})
+
+
 def scaling_ends_without_new_sizes(ours, theirs):
     """If no size changes, Kubernetes leaves the old desired-replicas, and then scales forever in place of a rollout."""
-    prefix = ".metadata.annotations.deployment.kubernetes.io/"
-    changes = list(differences(ours, theirs))
-    desired = {our for path, our, _ in changes if path.endswith(prefix + "desired-replicas")}
-    only_annotations = all(path.endswith((prefix + "desired-replicas", prefix + "max-replicas")) for path, _, _ in changes)
-    return only_annotations and desired == {str(dig(ours.get("Deployment web"), "spec.replicas"))}
+    return is_scaling(theirs) and not is_scaling(ours)
 
 
 def recreate_awaits_a_relabeled_pod(ours, theirs):
@@ -164,28 +203,60 @@ def recreate_awaits_a_relabeled_pod(ours, theirs):
     return old and are_relabeled and dig(theirs.get("Deployment web"), "status.updatedReplicas", 0) > dig(own, "status.updatedReplicas", 0)
 
 
+def is_only_budget_outdated(ours, theirs, expected):
+    """Whether Tripod's budget has the right status for that number of pods, and that of Kubernetes has another number."""
+    status, original = (dig(items.get(BUDGET), "status", {}) for items in (ours, theirs))
+    if not differ_only_in(ours, theirs, f"{BUDGET}.status") or status["expectedPods"] != expected or original["expectedPods"] == expected:
+        return False
+    allowed = max(status["currentHealthy"] - status["desiredHealthy"], 0) if expected else 0
+    return status["disruptionsAllowed"] == allowed and status["currentHealthy"] == original["currentHealthy"]
+
+
 def budget_follows_the_scale(ours, theirs):
     """Kubernetes watches only pods and budgets, and so misses a new scale until a pod changes."""
-    expected = dig(ours.get("PodDisruptionBudget web"), "status.expectedPods", 0)
-    scales = [item["spec"]["replicas"] for item in ours.values() if item["kind"] in ("Deployment", "StatefulSet")]
-    is_outdated = dig(theirs.get("PodDisruptionBudget web"), "status.expectedPods", 0) != expected
-    return scales == [expected] and is_outdated and differ_only_in(ours, theirs, "PodDisruptionBudget web.status")
+    scales = [item["spec"]["replicas"] for item in ours.values() if item["kind"] in ("Deployment", "StatefulSet", "ReplicaSet") and item["metadata"]["name"] == "web"]
+    return scales and not isinstance(dig(ours.get(BUDGET), "spec.minAvailable"), int) and is_only_budget_outdated(ours, theirs, scales[0])
 
 
-def stopped_pod_fails_no_job(ours, theirs):
-    """Kubernetes applies FailJob also to the exit code of a pod that the Job has stopped itself, because its index was removed."""
+def count_selected(items):
+    return sum(item["kind"] == "Pod" and item["metadata"]["labels"]["app"] == "web" for item in items.values())
+
+
+def budget_loses_a_relabeled_pod(ours, theirs, before):
+    """Kubernetes looks for budgets only by the new labels of a pod, and a terminating pod has no successor that would wake it."""
+    is_relabeled = count_selected(ours) < count_selected(before) and ours.keys() == before.keys()
+    return is_relabeled and is_only_budget_outdated(ours, theirs, count_selected(ours))
+
+
+def budget_misses_its_controller(ours, theirs):
+    """Kubernetes misses the deletion of a controller whose pods are all terminating. Neither allows an eviction."""
+    conditions = dig(ours.get(BUDGET), "status.conditions", [])
+    are_ending = all(is_deleted(item) for item in ours.values() if item["kind"] in ("Pod", "Deployment", "StatefulSet"))
+    return (are_ending and [c["reason"] for c in conditions] == ["SyncFailed"]
+            and differ_only_in(ours, theirs, f"{BUDGET}.status.conditions[0].reason", f"{BUDGET}.status.conditions[0].message"))
+
+
+def stopped_pod_fails_no_job(ours, theirs, before):
+    """Kubernetes applies FailJob also to the exit code of a pod that the Job has stopped itself, for example at a suspension."""
     our_reasons, their_reasons = ([c.get("reason") for c in dig(items.get("Job web"), "status.conditions", [])] for items in (ours, theirs))
     if "PodFailurePolicy" in our_reasons or "PodFailurePolicy" not in their_reasons:
         return False
     message = theirs["Job web"]["status"]["conditions"][their_reasons.index("PodFailurePolicy")]["message"]
-    named = [pod for pod in ours.values() if pod["kind"] == "Pod" and is_ended(pod) and f"/{pod['metadata']['name']} " in message]
-    indexes = [int(pod["metadata"]["labels"].get("batch.kubernetes.io/job-completion-index", -1)) for pod in named]
-    return any(index >= dig(ours["Job web"], "spec.completions", 0) for index in indexes)
+    stopped = [pod for pod in before.values() if pod["kind"] == "Pod" and is_deleted(pod) and not is_ended(pod) and not pod["metadata"].get("finalizers")]
+    return any(f"/{pod['metadata']['name']} " in message for pod in stopped)
+
+
+def job_reports_during_a_back_off(ours, theirs, before):
+    """While it waits to replace a pod, Kubernetes counts no pod as active. Its own validation refuses that if a pod is ready."""
+    status, original, earlier = (dig(items.get("Job web"), "status", {}) for items in (ours, theirs, before))
+    has_failure = status.get("failed", 0) > earlier.get("failed", 0)
+    others = [path for path, _, _ in differences(ours, theirs) if not path.startswith("Job web.status") and not path.endswith(".finalizers")]
+    return original == earlier and has_failure and status["ready"] > 0 and not others
 
 
 def endpoint_texts(items, ignored_addresses=()):
-    endpoints = [endpoint for item in items.values() if item["kind"] == "EndpointSlice" for endpoint in item.get("endpoints", [])]
-    return sorted(text_of(endpoint) for endpoint in endpoints if endpoint["addresses"][0] not in ignored_addresses)
+    endpoints = [(item.get("ports"), endpoint) for item in items.values() if item["kind"] == "EndpointSlice" for endpoint in item.get("endpoints", [])]
+    return sorted(text_of([ports, endpoint]) for ports, endpoint in endpoints if endpoint["addresses"][0] not in ignored_addresses)
 
 
 def ended_pod_leaves_its_slice(ours, theirs):
@@ -224,14 +295,23 @@ def without_condition_of_taint(item):
     return text_of(item | {"status": item["status"] | {"conditions": conditions}})
 
 
-def taint_disrupts_no_terminating_pod(ours, theirs):
+def taint_disrupts_no_terminating_pod(ours, theirs, before):
     """Kubernetes names a new taint as the cause of an earlier deletion. Tripod leaves such a pod as it is."""
     has_fewer = text_of(ours).count("DeletionByTaintManager") < text_of(theirs).count("DeletionByTaintManager")
-    return has_fewer and sorted(map(without_condition_of_taint, ours.values())) == sorted(map(without_condition_of_taint, theirs.values()))
+    was_terminating = any(item["kind"] == "Pod" and is_deleted(item) for item in before.values())
+    return has_fewer and was_terminating and sorted(map(without_condition_of_taint, ours.values())) == sorted(map(without_condition_of_taint, theirs.values()))
 
 
-DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision, adopted_daemon_is_outdated,
-               lone_replica_set_spreads, replacement_is_no_progress, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
-               taint_disrupts_no_terminating_pod, pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes,
-               recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice, quick_rollback_is_progress, budget_follows_the_scale,
-               stopped_pod_fails_no_job]
+DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, taken_name_stops_no_other_ordinal, deleted_set_gets_no_revision,
+               adopted_daemon_is_outdated, lone_replica_set_spreads, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
+               pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes, recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice,
+               quick_rollback_is_progress, budget_follows_the_scale, budget_misses_its_controller]
+DIVERGENCES_WITH_HISTORY = [replacement_is_no_progress, budget_loses_a_relabeled_pod, stopped_pod_fails_no_job, job_reports_during_a_back_off,
+                            taint_disrupts_no_terminating_pod]
+
+
+def explain(ours, theirs, before):
+    """The name of the rule that accepts these views, or None. `before` is the last view on which both clusters agreed."""
+    names = [rule.__name__ for rule in DIVERGENCES if rule(ours, theirs)]
+    names += [rule.__name__ for rule in DIVERGENCES_WITH_HISTORY if rule(ours, theirs, before)]
+    return names[0] if names else None

@@ -35,6 +35,7 @@ class Pair:
         self.nodes_are_alike = False
         self.log = []
         self.agreements = 0
+        self.agreed = {}
         for cluster in self.clusters:
             cluster.send("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace}})
 
@@ -112,9 +113,10 @@ class Pair:
                 continue
             if ours == theirs:
                 self.agreements += 1
+                self.agreed = ours
                 return
             if quiet_s > PATIENCE_S + PATIENCE_REQUESTS * max(statistics.median(cluster.latencies) for cluster in self.clusters):
-                raise describe_disagreement(ours, theirs)
+                raise describe_disagreement(ours, theirs, self.agreed)
         raise Disagreement("the objects keep changing")
 
     def clean_up(self):
@@ -138,10 +140,9 @@ def outline(item):
     return " ".join(words)
 
 
-def describe_disagreement(ours, theirs):
-    for rule in accepted.DIVERGENCES:
-        if rule(ours, theirs):
-            return AcceptedDisagreement(rule.__name__)
+def describe_disagreement(ours, theirs, before):
+    if rule := accepted.explain(ours, theirs, before):
+        return AcceptedDisagreement(rule)
     lines = [f"{path}: Tripod {text_of(our):.200}, Kubernetes {text_of(their):.200}" for path, our, their in differences(ours, theirs)]
     for name, items in (("Tripod", ours), ("Kubernetes", theirs)):
         lines.append(f"in {name}: " + "; ".join(outline(item) for item in items.values() if item["kind"] in ("Pod", "ReplicaSet")))

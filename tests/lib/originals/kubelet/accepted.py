@@ -123,6 +123,13 @@ def back_off_that_has_passed(d):
     return d.kubelet is None and d.pair.variant == "backs_off"
 
 
+@accept(r"pod's cpu\.cfs_quota_us")
+def quota_after_a_resize_with_restart(d):
+    """cgroup v1 refuses a quota below that of a container that has just stopped. kubelet does not try again."""
+    has_restarted = d.kubelet_facts.get("status.containerStatuses[main].restartCount") == "1"
+    return d.pair.variant == "down" and has_restarted and (d.kubelet, d.agent) == ("50000\n", "40000\n")
+
+
 # ---- Tripod does better on purpose ----
 
 @accept(r"event Warning SlowPostStartHook \S+")
@@ -134,8 +141,11 @@ def event_of_a_slow_hook(d):
 @accept(r"\w+: content /volumes/.*/amount")
 def limit_of_the_pod_in_a_file(d):
     """For a container without a limit, kubelet puts the pod's limit into a variable, but the node's capacity into a file."""
-    is_limit = volume_of(d)["downwardAPI"]["items"][-1]["resourceFieldRef"]["resource"] in ("limits.cpu", "limits.memory")
-    return is_limit and "resources" in d.pair.spec and d.agent in ("2", "1600", "1024", str(2 ** 30))
+    field = volume_of(d)["downwardAPI"]["items"][-1]["resourceFieldRef"]
+    resource = field["resource"].removeprefix("limits.")
+    has_limit = d.pair.spec["containers"][0].get("resources", {}).get("limits", {}).get(resource, "0") != "0"
+    amounts = {("cpu", "1"): "2", ("cpu", "1m"): "1600", ("memory", "1"): str(2 ** 30), ("memory", "1Mi"): "1024", ("memory", "1G"): "2"}
+    return "resources" in d.pair.spec and not has_limit and d.agent and d.agent == amounts.get((resource, field.get("divisor", "1")))
 
 
 @accept(r"(exec|probe|postStart|preStop): content /proc/self/oom_score_adj")
@@ -147,6 +157,9 @@ def oom_score_of_exec(d):
 @accept(r"\w+: (Gid|Groups)|status\.\w+\[\w+\]\.user\.linux\.(gid|supplementalGroups)")
 def group_of_the_image(d):
     """CRI drops the group of USER user:group. The agent applies it, like Docker and as the image specification says."""
+    context = d.pair.spec.get("securityContext", {}) | container_of(d).get("securityContext", {})
+    if context.keys() & {"runAsUser", "runAsGroup"}:
+        return False
     group = {image_name("numbered"): "3000", image_name("grouped"): "50"}.get(container_of(d)["image"])
     theirs, ours = (set(re.findall(r"\d+", value or "")) for value in (d.kubelet, d.agent))
     return "1001" in theirs and ours == theirs - {"1001"} | {group}
@@ -155,9 +168,9 @@ def group_of_the_image(d):
 @accept(r"\w+: Cap(Prm|Eff|Bnd)")
 def capability_with_prefix(d):
     """containerd silently ignores a name that begins with CAP_, also one to drop. The agent obeys."""
-    lists = container_of(d).get("securityContext", {}).get("capabilities", {}).values()
-    named = sum(1 << bit for name, bit in (("CAP_KILL", 5), ("CAP_IPC_LOCK", 14)) if any(name in names for names in lists))
-    return d.kubelet and d.agent and (int(d.kubelet, 16) ^ int(d.agent, 16)) & ~named == 0
+    lists = container_of(d).get("securityContext", {}).get("capabilities", {})
+    add, drop = (sum(1 << bit for name, bit in (("CAP_KILL", 5), ("CAP_IPC_LOCK", 14)) if name in lists.get(verb, [])) for verb in ("add", "drop"))
+    return d.kubelet and d.agent and int(d.agent, 16) == (int(d.kubelet, 16) | add) & ~drop
 
 
 @accept(r"\w+: inode /volumes/.*")
@@ -178,7 +191,11 @@ def memory_volumes_are_nosuid(d):
 @accept(r"\w+: (content /proc/sys/net/ipv4/ping_group_range|(inode|mount) /dev/shm)")
 def defaults_in_a_user_namespace(d):
     """The pod gets the same ping and /dev/shm as other pods. containerd leaves that out."""
-    return d.pair.spec.get("hostUsers") is False and d.agent in ("0\t65535\n", "41777 0:0", "tmpfs rw,nosuid,nodev,noexec,relatime")
+    if "ping" in d.fact:
+        is_own = any("ping_group_range" in sysctl["name"] for sysctl in d.pair.spec.get("securityContext", {}).get("sysctls", []))
+    else:
+        is_own = any(mount["mountPath"].rstrip("/") == "/dev/shm" for mount in container_of(d)["volumeMounts"])
+    return not is_own and d.pair.spec.get("hostUsers") is False and d.agent in ("0\t65535\n", "41777 0:0", "tmpfs rw,nosuid,nodev,noexec,relatime")
 
 
 @accept(r".*: SigIgn")
@@ -212,6 +229,9 @@ def malformed_header_of_a_response(d):
     """The status decides if the header or its Location is invalid. For kubelet the request has failed."""
     servers = ("header without colon", "header with two lengths", "redirect, malformed", "redirect, other scheme")
     failures = ("Unhealthy", "FailedPostStartHook", "FailedPreStopHook")
+    effects = r"status\.(conditions\[(Containers)?Ready\]\..*|containerStatuses\[main\]\.ready)|event Warning (Unhealthy|ProbeWarning|FailedPreStopHook) .*"
+    if not d.pair.kubelet.has_event("FailedPostStartHook") and not re.fullmatch(effects, d.fact):
+        return False
     has_passed = d.stage == "deleted" or d.agent_facts.get("status.conditions[Ready].status") == "True"
     return d.pair.variant in servers and has_passed and any(map(d.pair.kubelet.has_event, failures)) and not any(map(d.pair.agent.has_event, failures))
 
@@ -275,7 +295,8 @@ def pieces_of_a_long_line(d):
 @accept(r"\w+: mount /.*")
 def owner_instead_of_a_mapping(d):
     """The agent gives a tmpfs and an image's VOLUME to the root of the user namespace. The files have the same owners."""
-    return d.agent and d.agent.replace(",nosuid,nodev", "") + ",idmapped" == d.kubelet
+    is_owned = d.agent and (d.agent.startswith("tmpfs") or d.fact.endswith(" /volumes/of-image"))
+    return is_owned and d.agent.replace(",nosuid,nodev", "") + ",idmapped" == d.kubelet
 
 
 @accept(r"exec")

@@ -23,7 +23,7 @@ def parse_options():
     parser.add_argument("--only", nargs="+", help="of these pods only some, by number or story")
     parser.add_argument("--at-once", type=int, default=24)
     parser.add_argument("--slowness", type=int, default=1, help="stretches time limits")
-    parser.add_argument("--verbose", action="store_true", help="prints the spec and events of pods that differ")
+    parser.add_argument("--verbose", action="store_true", help="prints the spec and all events of pods that differ")
     return parser.parse_args()
 
 
@@ -66,8 +66,9 @@ def describe(pair, problem, verbose):
         lines.append(f"    {d.stage} | {fact} | kubelet {d.kubelet!r:.400} | agent {d.agent!r:.400}")
     if verbose:
         lines.append(f"      {json.dumps(pair.spec)}")
-        for one in pair.twins:
-            lines += dict.fromkeys(f"      {one.node} {event['reason']}: {event['message']!r:.400}" for event in one.events)
+    for one in pair.twins:
+        events = [event for event in one.events if verbose or event["type"] == "Warning"]
+        lines += dict.fromkeys(f"      {one.node} {event['reason']}: {event['message']!r:.400}" for event in events)
     return "\n".join(lines)
 
 
