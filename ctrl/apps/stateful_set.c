@@ -205,12 +205,15 @@ static bool process_ordinal(struct stateful *s, int64_t i)
 static bool process_ordinals(struct stateful *s)
 {
 	size_t burst = min(pod_burst(s->row, BURST), pod_burst(s->current->row, BURST));
-	bool wait = false;
+	bool lacks_pod = false;
 	uint32_t before = s->rc->plan->op_count;
 
-	for (int64_t i = 0; i < s->slot_count && !wait; i++)
-		wait = process_ordinal(s, i) || s->rc->plan->op_count - before > burst;
-	return wait;
+	for (int64_t i = 0; i < s->slot_count; i++) {
+		if (process_ordinal(s, i) || s->rc->plan->op_count - before > burst)
+			return true;
+		lacks_pod |= s->slots[i] == NULL && stateful_name_is_taken(s, s->start + i);
+	}
+	return lacks_pod;
 }
 
 /*

@@ -38,6 +38,8 @@ const char *stateful_pod_revision(struct stateful *s, const struct cache_row *po
 const char *stateful_pod_name(struct stateful *s, int64_t ordinal);
 /* The ordinal in the name of a Pod; -1 if it does not belong to this set. */
 int64_t stateful_ordinal(const char *set, const char *pod);
+/* For an ordinal without a Pod of the set: whether another Pod, such as a relabeled one, has the name. */
+bool stateful_name_is_taken(struct stateful *s, int64_t ordinal);
 /* Plans the creation of a Pod, after its claims. */
 void stateful_create(struct stateful *s, int64_t ordinal);
 void stateful_delete(struct stateful *s, const struct cache_row *pod);

@@ -46,6 +46,12 @@ static bool uses_current_revision(const struct stateful *s, int64_t ordinal)
 	return ordinal < s->start + value_integer(partition);
 }
 
+bool stateful_name_is_taken(struct stateful *s, int64_t ordinal)
+{
+	return cache_get(reconcile_kind(s->rc, KIND_POD), s->row->ns,
+			 stateful_pod_name(s, ordinal)) != NULL;
+}
+
 void stateful_create(struct stateful *s, int64_t ordinal)
 {
 	struct arena *a = s->rc->arena;
@@ -79,7 +85,6 @@ void stateful_create(struct stateful *s, int64_t ordinal)
 		value_set(a, spec, "subdomain", *value_get(s->spec, "serviceName"));
 	stateful_add_volumes(s, spec, ordinal);
 	op = plan_create(s->rc->plan, kind_resource(KIND_POD), kind_message(KIND_POD), &pod);
-	/* A Pod of that name that is not ours, such as a relabeled one, must not stop other ordinals. */
 	op->alone =
 		s->parallel && cache_get(reconcile_kind(s->rc, KIND_POD), s->row->ns, name) != NULL;
 	op->on_success = (struct plan_op_event){

@@ -147,7 +147,7 @@ static void record_failures(struct job *j)
 	uint64_t uid_hash = hash_bytes(BYTES_STR(j->row->uid)) | 1;
 	struct buf *history = j->rc->history;
 	struct map counted = { 0 };
-	int64_t success_s = -1;
+	int64_t success_s = -1, failure_s = -1;
 
 	for (size_t i = 0; i < j->count; i++)
 		if (is_new_result(&j->pods[i]) && j->pods[i].succeeded)
@@ -171,7 +171,8 @@ static void record_failures(struct job *j)
 		buf_add(history, &pod, sizeof(pod));
 		memory->uid_hash = uid_hash;
 		memory->failures += map_get_u64(&counted, pod) == NULL;
-		memory->last_failure_s = max(memory->last_failure_s, p->ended_s);
+		failure_s = max(failure_s, p->ended_s);
+		memory->last_failure_s = failure_s;
 	}
 	map_deinit(&counted);
 }

@@ -388,6 +388,25 @@ TEST(jobs, a_failing_job_does_not_count_a_terminating_pod_that_its_policy_ignore
 
 #define ENDED_AT(time) "[{'state':{'terminated':{'exitCode':1,'finishedAt':'" time "'}}}]"
 
+TEST(jobs, the_back_off_begins_with_the_failure_that_was_reported_last)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, JOB("u-j", "", ""));
+	put_bound_pod(&w, "a", "",
+		      arena_printf(&w.arena, "'phase':'Failed','containerStatuses':%s",
+				   ENDED_AT("2026-01-01T00:00:00Z")));
+	world_run(&w, 2000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	put_bound_pod(&w, "b", "",
+		      arena_printf(&w.arena, "'phase':'Failed','containerStatuses':%s",
+				   ENDED_AT("2025-12-31T23:00:00Z")));
+	world_run(&w, 2000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 3);
+	world_deinit(&w);
+}
+
 TEST(jobs, the_back_off_begins_when_the_sidecars_have_ended)
 {
 	struct world w;

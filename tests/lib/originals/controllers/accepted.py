@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The accepted differences from kube-controller-manager 1.34, each with its reason."""
 import collections
+import math
 import re
 
 from pods import is_active, is_deleted, is_ended, is_ready
 from view import differences, dig, node_of, text_of
 
 BUDGET = "PodDisruptionBudget web"
+WORKLOADS = ("Deployment web", "StatefulSet web", "ReplicaSet web")  # One of them has the budget's pods.
 
 # ---- Fields that are left out of a view. The story goes on. ----
 
@@ -95,11 +97,15 @@ def unready_old_pods_are_replaced(ours, theirs):
 
 def taken_name_stops_no_other_ordinal(ours, theirs):
     """While an orphan holds the name of a pod, a Parallel StatefulSet of Kubernetes neglects the ordinals of later batches."""
-    taken = [ordinal_of(key) for key, pod in ours.items() if pod["kind"] == "Pod" and not pod["metadata"].get("ownerReferences")]
-    if dig(ours.get("StatefulSet web"), "spec.podManagementPolicy") != "Parallel" or not taken:
+    spec = dig(ours.get("StatefulSet web"), "spec", {})
+    if spec.get("podManagementPolicy") != "Parallel":
         return False
-    later = [key for key in ours | theirs if key.startswith(("Pod ", "PersistentVolumeClaim ")) and ordinal_of(key) > min(taken)]
-    return differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *later)
+    pods = [f"Pod web-{dig(spec, 'ordinals.start', 0) + index}" for index in range(spec["replicas"])]
+    if not all(key in ours for key in pods):
+        return False
+    orphans = [ordinal_of(key) for key in pods if not ours[key]["metadata"].get("ownerReferences")]
+    later = [key for key in ours if key.startswith(("Pod ", "PersistentVolumeClaim ")) and orphans and ordinal_of(key) > orphans[0]]
+    return later and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *later)
 
 
 def deleted_set_gets_no_revision(ours, theirs):
@@ -180,15 +186,15 @@ def pause_keeps_the_last_replica_set(ours, theirs):
     return spec.get("paused") and spec["revisionHistoryLimit"] == 0 and spec["replicas"] > 0 and (our_sizes, their_sizes) == ([spec["replicas"]], [])
 
 
-def is_scaling(items):
-    desired = {item["metadata"]["annotations"].get("deployment.kubernetes.io/desired-replicas") for item in items.values()
-               if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0}
-    return bool(desired - {None, str(dig(items.get("Deployment web"), "spec.replicas"))})
+def desired_replicas(items):
+    active = [item for item in items.values() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0]
+    return {item["metadata"]["annotations"].get("deployment.kubernetes.io/desired-replicas") for item in active} - {None}
 
 
 def scaling_ends_without_new_sizes(ours, theirs):
     """If no size changes, Kubernetes leaves the old desired-replicas, and then scales forever in place of a rollout."""
-    return is_scaling(theirs) and not is_scaling(ours)
+    wanted = {str(dig(ours.get("Deployment web"), "spec.replicas"))}
+    return desired_replicas(ours) == wanted and desired_replicas(theirs) - wanted
 
 
 def recreate_awaits_a_relabeled_pod(ours, theirs):
@@ -203,18 +209,25 @@ def recreate_awaits_a_relabeled_pod(ours, theirs):
     return old and are_relabeled and dig(theirs.get("Deployment web"), "status.updatedReplicas", 0) > dig(own, "status.updatedReplicas", 0)
 
 
+def desired_healthy(spec, expected):
+    limit = spec.get("minAvailable", spec.get("maxUnavailable"))
+    count = limit if isinstance(limit, int) else math.ceil(int(limit.removesuffix("%")) * expected / 100)
+    return count if "minAvailable" in spec else max(expected - count, 0)
+
+
 def is_only_budget_outdated(ours, theirs, expected):
     """Whether Tripod's budget has the right status for that number of pods, and that of Kubernetes has another number."""
     status, original = (dig(items.get(BUDGET), "status", {}) for items in (ours, theirs))
     if not differ_only_in(ours, theirs, f"{BUDGET}.status") or status["expectedPods"] != expected or original["expectedPods"] == expected:
         return False
-    allowed = max(status["currentHealthy"] - status["desiredHealthy"], 0) if expected else 0
-    return status["disruptionsAllowed"] == allowed and status["currentHealthy"] == original["currentHealthy"]
+    desired, healthy = desired_healthy(ours[BUDGET]["spec"], expected), original["currentHealthy"]
+    allowed = max(healthy - desired, 0) if expected else 0
+    return (status["desiredHealthy"], status["currentHealthy"], status["disruptionsAllowed"]) == (desired, healthy, allowed)
 
 
 def budget_follows_the_scale(ours, theirs):
     """Kubernetes watches only pods and budgets, and so misses a new scale until a pod changes."""
-    scales = [item["spec"]["replicas"] for item in ours.values() if item["kind"] in ("Deployment", "StatefulSet", "ReplicaSet") and item["metadata"]["name"] == "web"]
+    scales = [ours[key]["spec"]["replicas"] for key in WORKLOADS if key in ours]
     return scales and not isinstance(dig(ours.get(BUDGET), "spec.minAvailable"), int) and is_only_budget_outdated(ours, theirs, scales[0])
 
 
@@ -231,7 +244,7 @@ def budget_loses_a_relabeled_pod(ours, theirs, before):
 def budget_misses_its_controller(ours, theirs):
     """Kubernetes misses the deletion of a controller whose pods are all terminating. Neither allows an eviction."""
     conditions = dig(ours.get(BUDGET), "status.conditions", [])
-    are_ending = all(is_deleted(item) for item in ours.values() if item["kind"] in ("Pod", "Deployment", "StatefulSet"))
+    are_ending = all(is_deleted(item) for key, item in ours.items() if item["kind"] == "Pod" or key in WORKLOADS)
     return (are_ending and [c["reason"] for c in conditions] == ["SyncFailed"]
             and differ_only_in(ours, theirs, f"{BUDGET}.status.conditions[0].reason", f"{BUDGET}.status.conditions[0].message"))
 
@@ -249,6 +262,8 @@ def stopped_pod_fails_no_job(ours, theirs, before):
 def job_reports_during_a_back_off(ours, theirs, before):
     """While it waits to replace a pod, Kubernetes counts no pod as active. Its own validation refuses that if a pod is ready."""
     status, original, earlier = (dig(items.get("Job web"), "status", {}) for items in (ours, theirs, before))
+    if [path for path, _, _ in differences(ours, theirs)] == ["Job web.status.active"]:
+        return "active" not in original and status.get("failed") and status["active"] == len(remaining_pods(ours)) < ours["Job web"]["spec"]["parallelism"]
     has_failure = status.get("failed", 0) > earlier.get("failed", 0)
     others = [path for path, _, _ in differences(ours, theirs) if not path.startswith("Job web.status") and not path.endswith(".finalizers")]
     return original == earlier and has_failure and status["ready"] > 0 and not others
