@@ -721,6 +721,16 @@ static void finish_close(struct machine *m)
 	closing_end(closing);
 }
 
+/* Only after the subsystems, which start their standbys when they close. */
+static void leave_unit(struct machine *m)
+{
+	scoped_free char *monitors = mem_printf("%s/" MONITORS_CGROUP, m->config.keys->cgroup);
+	scoped_err struct err *e = m->runtime->ops->leave_unit(m->runtime, monitors);
+
+	if (e != NULL)
+		log_warn("cannot move monitors out of the agent's unit", LOG_ERR(e));
+}
+
 /* Begins to close a subsystem that is open, and returns from the calling function. */
 #define CLOSE_IF_OPEN(m, member, close_fn)                                                         \
 	do {                                                                                       \
@@ -756,6 +766,8 @@ static void close_next(struct machine *m)
 	CLOSE_IF_OPEN(m, meter, traffic_meter_close);
 	CLOSE_IF_OPEN(m, bgp, bgp_close);
 	CLOSE_IF_OPEN(m, network, network_close);
+	if (m->runtime != NULL)
+		leave_unit(m);
 	if (m->cri != NULL)
 		m->runtime = NULL;
 	CLOSE_IF_OPEN(m, cri, cri_close);

@@ -16,19 +16,31 @@
 #define RETRY_MS      (10 * 1000)
 #define PULL_RETRY_MS 2000
 
+struct image_look {
+	struct pod_image_request request;
+	struct pod_worker *worker;
+	struct container_run *run; /* NULL: canceled. */
+	struct pod_tree *tree;
+	struct arena a;
+};
+
 static struct pod_worker *worker_of(const struct container_start *s)
 {
 	return s->c->worker;
+}
+
+static struct pod_images *own_store(const struct pod_worker *w)
+{
+	const struct pods_config *config = &w->pods->config;
+
+	return runtime_is_cri(config->runtime) ? config->runtime->images : config->images;
 }
 
 /* Image volumes are in the agent's own store with every runtime. */
 static struct pod_images *choose_store(const struct container_start *s,
 				       const struct pod_image_request *r)
 {
-	const struct pods_config *config = &worker_of(s)->pods->config;
-
-	return r == &s->image && runtime_is_cri(config->runtime) ? config->runtime->images
-								 : config->images;
+	return r == &s->image ? own_store(worker_of(s)) : worker_of(s)->pods->config.images;
 }
 
 static void request_image(struct container_start *s, struct pod_image_request *r)
@@ -63,6 +75,7 @@ static void record_pull_failure(struct container_start *s, const struct pod_imag
 	record_set(&c->waiting_message, e->message);
 	if (registry_failed) {
 		pull_failed(c, pod_worker_now(w));
+		s->c->awaits_image = r == &s->image;
 		c->retry_ms = pod_worker_now(w) + PULL_RETRY_MS;
 	} else
 		c->retry_ms = pod_worker_now(w) + RETRY_MS;
@@ -251,4 +264,63 @@ void container_pull_cancel(struct container_start *s)
 	/* At most one of them is in progress. */
 	own->ops->cancel(own, &s->image);
 	i->ops->cancel(i, &s->volume_image);
+}
+
+/* ---- During a back-off ---- */
+
+static void on_looked(struct pod_image_request *r, struct err *e)
+{
+	struct image_look *look = container_of(r, struct image_look, request);
+	struct pod_worker *w = look->worker;
+	POD_WORK(w);
+
+	if (look->run != NULL) {
+		look->run->look = NULL;
+		if (e == NULL && !pod_worker_closing(w)) {
+			look->run->awaits_image = false;
+			pod_worker_container(look->run)->pull_delay_ms = 0;
+			pod_worker_changed(w);
+		}
+	}
+	err_free(e);
+	pod_tree_unref(look->tree);
+	arena_deinit(&look->a);
+	free(look);
+	pod_worker_release(w);
+}
+
+void container_look_for_image(struct container_run *run)
+{
+	struct pod_worker *w = run->worker;
+	const struct value *spec = pod_worker_container(run)->spec;
+	struct pod_images *store = own_store(w);
+	struct image_look *look;
+
+	if (!run->awaits_image || run->look != NULL)
+		return;
+	pod_worker_hold(w);
+	run->look = look = NEW(struct image_look);
+	look->worker = w;
+	look->run = run;
+	look->tree = pod_tree_ref(w->tree);
+	arena_init(&look->a, 256);
+	look->request = (struct pod_image_request){
+		.done = on_looked,
+		.pod = &look->tree->pod,
+		.image = value_get_cstr(&look->a, spec, "image"),
+		.policy = value_get_cstr(&look->a, spec, "imagePullPolicy"),
+		.only_present = true,
+	};
+	store->ops->ensure(store, &look->request);
+}
+
+void container_look_cancel(struct container_run *run)
+{
+	struct image_look *look = run->look;
+
+	if (look == NULL)
+		return;
+	look->run = NULL;
+	run->look = NULL;
+	own_store(run->worker)->ops->cancel(own_store(run->worker), &look->request);
 }

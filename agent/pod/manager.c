@@ -266,26 +266,11 @@ struct err *agent_pods_open(const struct pods_config *config, struct pods **ret)
 
 /* ---- Close ---- */
 
-static char *monitors_cgroup(const struct pods *p)
-{
-	return mem_printf("%s/monitors", p->config.cgroup);
-}
-
-static void release_cgroup(struct pods *p)
-{
-	struct runtime *r = p->config.runtime;
-	scoped_free char *monitors = monitors_cgroup(p);
-	scoped_err struct err *e = r->ops->leave_unit(r, monitors);
-
-	if (e != NULL)
-		log_warn("cannot move monitors out of the agent's unit", LOG_ERR(e));
-}
-
 /* Without pods, the parent of their cgroups is no longer needed, unless HAProxy was moved there. */
 static void remove_empty_cgroup(struct pods *p)
 {
 	struct runtime *r = p->config.runtime;
-	scoped_free char *monitors = monitors_cgroup(p);
+	scoped_free char *monitors = mem_printf("%s/" MONITORS_CGROUP, p->config.cgroup);
 	struct runtime_stats stats;
 	scoped_err struct err *e = r->ops->stats(r, monitors, &stats);
 
@@ -303,7 +288,6 @@ static void on_closed(void *data)
 	struct pods *p = data;
 	const struct closing closing = p->closing;
 
-	release_cgroup(p);
 	pods_free(p);
 	closing_end(closing);
 }

@@ -41,6 +41,7 @@ struct pod_image_request {
 	const struct value *pod; /* For namespace, service account and imagePullSecrets. */
 	const char *image;       /* Image reference as in the container's spec. */
 	const char *policy;      /* Always, IfNotPresent, Never. */
+	bool only_present;       /* Fails where it would need a registry or pull secrets. */
 	/* Called at most once, before done, when a pull from a registry begins (event Pulling). May
 	 * be NULL. */
 	void (*on_pulling)(struct pod_image_request *r);

@@ -5,7 +5,7 @@
  *   <dir>/pods/<uid>/pod             the desired pod, in storage encoding
  *   <dir>/pods/<uid>/record.json     state of the pod on this node (record.h)
  *   <dir>/pods/<uid>/sandbox/        pinned namespaces, shared memory
- *   <dir>/pods/<uid>/etc/            hosts, hostname, resolv.conf
+ *   <dir>/pods/<uid>/etc/            hosts, hostname, resolv.conf; copies in NAME.generated
  *   <dir>/pods/<uid>/containers/<name>/<restart>/    the bundle of an instance
  *   <logs>/<ns>_<name>_<uid>/<container>/<restart>.log
  *   <links>/<name>_<ns>_<container>-<id>.log          link to it, for log collectors

@@ -111,7 +111,9 @@ struct container_run {
 	struct runtime_watch watch;
 	struct container_probe probes[PROBE_KINDS];
 	const struct cause *pull_cause; /* Of the last failed pull; NULL = not known. */
-	uint32_t oom_kills;             /* Instances that ended so, since the agent started. */
+	bool awaits_image; /* That pull was of its own image, which no look has found since. */
+	struct image_look *look; /* In progress; NULL = none. */
+	uint32_t oom_kills;      /* Instances that ended so, since the agent started. */
 };
 
 /*
@@ -268,6 +270,9 @@ void pod_worker_sandbox(const struct pod_worker *w, struct runtime_sandbox *s, s
 void container_start(struct container_run *c);
 /* Cancels a start whose container does not run yet; it ends soon. */
 void container_start_cancel(struct container_run *c);
+/* Ends the back-off of a failed pull if the node has the image by now. Not for image volumes. */
+void container_look_for_image(struct container_run *run);
+void container_look_cancel(struct container_run *run);
 void container_stop(struct container_run *c, enum stop_reason reason);
 /* The sidecar need not wait for other containers any more. */
 void container_stop_now(struct container_run *c);

@@ -378,9 +378,12 @@ static struct err *write_etc_file(struct arena *a, const char *dir, const char *
 
 	if (file_has_content(copy, text) && access(path, F_OK) == 0)
 		return NULL;
+	unlink(copy);
 	if (!file_has_content(path, text))
 		TRY(file_write(path, text, 0644));
-	return file_write(copy, text, 0644);
+	/* A full disk must not fail a sandbox that only lacks the copy. */
+	err_free(file_write(copy, text, 0644));
+	return NULL;
 }
 
 static struct err *write_etc(struct sandbox_flow *f, struct arena *a)

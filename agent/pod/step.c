@@ -18,6 +18,7 @@
 
 #define RAN_SHORTLY_MS (10 * 1000)
 #define RETRY_MAX_MS   (60 * 1000) /* Upper limit of all retry delays. */
+#define IMAGE_LOOK_MS  (10 * 1000) /* During a back-off, the image may arrive in another way. */
 #define SET_BACK_MS    1000
 /* Of one pod. Each start holds the ConfigMaps and Secrets of its environment. */
 #define STARTS_AT_ONCE 4
@@ -47,6 +48,10 @@ int64_t crash_wait_ms(const struct pod_container *c, int64_t now_ms)
 	/* client-go's hasExpired: the container ran for twice the longest delay and has
 	 * recovered. */
 	if (c->end.finished_ms - c->crash_updated_ms > 2 * CRASH_DELAY_MAX_MS)
+		return 0;
+	/* kubelet stops and starts a container in one step, and so counts from the exit before. */
+	if (c->must_restart && c->last.exists &&
+	    c->end.finished_ms - c->last.finished_ms >= c->crash_delay_ms)
 		return 0;
 	return passed < c->crash_delay_ms ? c->crash_delay_ms - passed : 0;
 }
@@ -276,7 +281,7 @@ static bool start_when_due(struct pod_container *c, int64_t now_ms, struct pod_a
 	}
 	if (wait > 0) {
 		add_action(out, why, c, STOP_NOT_WANTED);
-		wake_at(out, now_ms + wait);
+		wake_at(out, now_ms + (why == POD_WAIT_PULL ? min(wait, IMAGE_LOOK_MS) : wait));
 		return false;
 	}
 	add_action(out, POD_START, c, STOP_NOT_WANTED);
@@ -395,23 +400,24 @@ static void step_apps(const struct value *pod, const struct pod_record *r, int64
 static bool stop_all(const struct pod_record *r, struct pod_actions *out)
 {
 	struct pod_container *last = NULL;
-	bool apps = false;
+	bool apps = false, any = false;
 
 	for (size_t i = 0; i < r->count; i++) {
 		struct pod_container *c = &r->containers[i];
 
 		if (!is_active(c))
 			continue;
+		any = true;
 		if (c->phase != CONTAINER_STOPPING)
 			add_action(out, POD_STOP, c, STOP_WITH_POD);
 		if (c->sidecar)
 			last = c;
-		else
+		else if (c->kind != CONTAINER_EPHEMERAL)
 			apps = true;
 	}
 	if (!apps && last != NULL)
 		add_action(out, POD_STOP_NOW, last, STOP_NOT_WANTED);
-	return !apps && last == NULL;
+	return !any;
 }
 
 static void step_end(const struct pod_record *r, int64_t now_ms, struct pod_actions *out)

@@ -250,6 +250,7 @@ void pod_worker_detach(struct pod_worker *w)
 
 		probes_stop(c);
 		container_start_cancel(c);
+		container_look_cancel(c);
 		container_stop_shorten(c);
 		r->ops->unwatch(r, &c->watch);
 	}
@@ -288,9 +289,12 @@ static void update_containers(struct pod_worker *w)
 	/* The API does not allow containers to be removed from a pod. */
 	for (size_t k = 0; k < old_count; k++)
 		ASSERT(old[k] == NULL || old[k]->start == NULL);
-	for (size_t k = 0; k < old_count; k++)
-		if (old[k] != NULL)
-			free_run(old[k]);
+	for (size_t k = 0; k < old_count; k++) {
+		if (old[k] == NULL)
+			continue;
+		container_look_cancel(old[k]);
+		free_run(old[k]);
+	}
 	free(old);
 }
 
@@ -347,6 +351,9 @@ struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum ob
 
 static void check_volumes(struct pod_worker *w, const struct pod_tree *next)
 {
+	/* For a pod that is over, volumes_ready says that the teardown is still due. */
+	if (pod_is_deleted(&w->record) || pod_is_finished(&w->tree->pod, &w->record))
+		return;
 	if (w->record.volumes_ready && !volume_plan_is_current(&w->tree->pod, &next->pod))
 		w->record.volumes_ready = false;
 }
@@ -594,6 +601,7 @@ static void execute_action(struct pod_worker *w, const struct pod_action *action
 	case POD_WAIT_PULL:
 		ASSERT(c != NULL);
 		wait_pull(w, c);
+		container_look_for_image(pod_worker_run(w, c));
 		break;
 	case POD_FAIL:
 		record_set(&w->record.fail_reason, "DeadlineExceeded");

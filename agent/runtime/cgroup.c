@@ -524,7 +524,7 @@ struct err *cgroup_set_share(const struct cgroup_layout *l, const char *path, ui
 		     : set_share_v1(l, path, cpu_shares, memory_bytes);
 }
 
-struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from, const char *to)
+static struct err *move_listed(const struct cgroup_layout *l, const char *from, const char *to)
 {
 	scoped_free char *source = mem_printf("%s%s/cgroup.procs", l->unified, from);
 	scoped_free char *target = mem_printf("%s%s", l->unified, to);
@@ -545,6 +545,12 @@ struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from, 
 	}
 	fclose(procs);
 	return e;
+}
+
+struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from, const char *to)
+{
+	TRY(move_listed(l, from, to));
+	return move_listed(l, from, to); /* A process may have forked before its turn. */
 }
 
 /* ---- Statistics ---- */

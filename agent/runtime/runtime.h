@@ -24,6 +24,8 @@
 #include "api/machinery/value.h"
 #include "net/loop/loop_process.h"
 
+#define MONITORS_CGROUP "monitors" /* Below the cgroup of all pods; see leave_unit. */
+
 #define RUNTIME_ID_LEN 64
 
 static inline bool runtime_is_id(const char *text)

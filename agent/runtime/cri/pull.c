@@ -372,6 +372,8 @@ static void on_status(struct cri_task *t, void *response, struct err *e)
 		replace_id(p);
 	if (may_use_present(p))
 		report_image(p, p->present);
+	else if (p->request->only_present)
+		finish_pull(p, "ErrImageNeverPull", err_new(ERR_NOT_FOUND, "not present"));
 	else
 		find_credentials(p);
 }

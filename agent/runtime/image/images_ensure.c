@@ -685,6 +685,8 @@ static void check_policy(struct pull *p)
 	    (image_is_provided_as(i, p->ref.name) ||
 	     (strcmp(r->policy, "Always") != 0 && image_is_open_as(i, &p->ref)))) {
 		report_present(p, i, NULL);
+	} else if (r->only_present) {
+		refuse_to_pull(p, "not present");
 	} else if (p->wanted == NULL && i == NULL && strcmp(r->policy, "Never") == 0) {
 		refuse_to_pull(p, "not present with pull policy of Never");
 	} else {

@@ -204,7 +204,7 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 				volume_memory_size(v, p->memory_bytes,
 						   p->all->config.allocatable.memory_bytes),
 				01777));
-		else if (!p->live || access(path, F_OK) != 0) /* Containers may change its mode. */
+		else
 			TRY(host_make_empty_dir(path));
 		TRY(give_to_pod(path, files->root_id));
 		return group < 0 || group_is_set ? NULL

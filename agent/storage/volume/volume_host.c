@@ -67,14 +67,16 @@ static int mount_without_swap(const char *path, const char *options)
 
 struct err *host_make_empty_dir(const char *path)
 {
+	/* It gets its name last, since a kill inside dir_make leaves what the umask allows. */
+	scoped_free char *fresh = mem_printf("%s.new", path);
 	struct stat st;
 
-	TRY(dir_make(path, 0777));
-	/* An agent that was killed inside dir_make has left what the umask allows. */
-	if (stat(path, &st) != 0 ||
-	    ((st.st_mode & 0777) != 0777 && chmod(path, (st.st_mode & 07000) | 0777) != 0))
-		return make_error("set the mode of", path);
-	return NULL;
+	if (access(path, F_OK) == 0)
+		return NULL;
+	TRY(dir_make(fresh, 0777));
+	if (stat(fresh, &st) != 0 || chmod(fresh, (st.st_mode & 07000) | 0777) != 0)
+		return make_error("set the mode of", fresh);
+	return rename(fresh, path) == 0 ? NULL : make_error("rename", fresh);
 }
 
 struct err *host_mount_tmpfs(const char *path, int64_t size_bytes, uint32_t mode)

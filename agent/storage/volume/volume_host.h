@@ -31,7 +31,7 @@ uint64_t volume_path_hash(const char *path);
 struct err *host_remove_volumes(const char *dir) MUST_CHECK;
 struct err *host_unmount_volumes(const char *dir) MUST_CHECK; /* Only the first half. */
 
-/* A directory that everyone may write to. As in kubelet, an existing one gets this mode again. */
+/* A directory that everyone may write to. An existing one keeps the mode that containers gave it. */
 struct err *host_make_empty_dir(const char *path) MUST_CHECK;
 
 #endif

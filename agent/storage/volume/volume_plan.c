@@ -368,6 +368,22 @@ static bool shows_resources(const struct value *pod)
 	return false;
 }
 
+static bool has_same_resources(struct arena *a, const struct value *before,
+			       const struct value *after)
+{
+	static const char *const lists[] = { "spec.initContainers", "spec.containers" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		const struct value *was = value_path(before, lists[i]),
+				   *is = value_path(after, lists[i]);
+
+		for (size_t k = 0; k < min(value_count(was), value_count(is)); k++)
+			if (!is_same_at(a, value_at(was, k), value_at(is, k), "resources"))
+				return false;
+	}
+	return is_same_at(a, before, after, "spec.resources");
+}
+
 static bool has_same_use(struct arena *a, const struct value *before, const struct value *after)
 {
 	struct value was, is;
@@ -385,9 +401,7 @@ bool volume_plan_is_current(const struct value *before, const struct value *afte
 
 	if (before == after || value_count(value_path(after, "spec.volumes")) == 0)
 		return true;
-	if (shows_resources(after) && !(is_same_at(&a, before, after, "spec.resources") &&
-					is_same_at(&a, before, after, "spec.initContainers") &&
-					is_same_at(&a, before, after, "spec.containers")))
+	if (shows_resources(after) && !has_same_resources(&a, before, after))
 		return false;
 	return is_same_at(&a, before, after, "metadata.labels") &&
 	       is_same_at(&a, before, after, "metadata.annotations") &&

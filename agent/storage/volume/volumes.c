@@ -21,7 +21,8 @@
 #include "base/crash/owner.h"
 #include "base/log.h"
 
-#define TOKEN_CHECK_MS UINT64_C(60000) /* Timers do not notice a jump of the wall clock. */
+#define TOKEN_CHECK_MS  UINT64_C(60000) /* Timers do not notice a jump of the wall clock. */
+#define UPDATE_RETRY_MS (60 * 1000)     /* As often as kubelet updates files. */
 
 #define SOURCES_WAIT_MS 30000
 #define EXPANSION_MS    15000 /* How often the claims of local volumes are read. */
@@ -273,6 +274,8 @@ static void end_run(struct volume_pod *p, struct err *e)
 	} else if (list_empty(&p->waiting)) {
 		log_warn("volumes of a pod are not up to date", LOG_STR("namespace", p->ns),
 			 LOG_STR("pod", p->name), LOG_ERR(e));
+		if (p->live && p->teardown == NULL)
+			loop_timer_start(&p->renewal, UPDATE_RETRY_MS);
 	}
 	if (volume_tokens_renew_ms(p->tokens, &renew_ms))
 		loop_timer_start(&p->token_check, min(renew_ms, TOKEN_CHECK_MS));

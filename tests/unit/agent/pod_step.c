@@ -208,6 +208,21 @@ TEST(pod_step, terminates_apps_then_sidecars_then_everything_else)
 	}
 }
 
+TEST(pod_step, sidecars_do_not_wait_for_ephemeral_containers)
+{
+	scoped_arena a = { 0 };
+	struct value pod;
+	struct pod_record r =
+		record_of(&a, &pod, "{" INITS ",\"ephemeralContainers\":[{\"name\":\"e\"}]}",
+			  "i:exit0 s:stop j:exit0 c:exit0 e:stop");
+
+	r.stage = POD_STAGE_TERMINATING;
+	CHECK_STR(actions_of(&a, &pod, &r), "now s");
+	pod_record_find(&r, "s")->phase = CONTAINER_EXITED;
+	CHECK_STR(actions_of(&a, &pod, &r), "");
+	pod_record_deinit(&r);
+}
+
 TEST(pod_step, stops_sidecars_in_reverse_order)
 {
 	scoped_arena a = { 0 };
@@ -580,6 +595,30 @@ TEST(pod_step, crashes_back_off)
 	CHECK_INT(c.crash_delay_ms, CRASH_DELAY_MS);
 }
 
+TEST(pod_step, after_a_failed_probe_the_run_counts_as_waiting)
+{
+	static const struct {
+		bool was_stopped;
+		int64_t ran_ms, wait_ms;
+	} table[] = { { true, 60000, 0 },
+		      { true, 40000, 0 },
+		      { true, 39000, 40000 },
+		      { false, 60000, 40000 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		const struct pod_container c = {
+			.phase = CONTAINER_EXITED,
+			.must_restart = table[i].was_stopped,
+			.crash_delay_ms = 40000,
+			.crash_updated_ms = NOW - table[i].ran_ms,
+			.last = { .exists = true, .finished_ms = NOW - table[i].ran_ms },
+			.end = { .exists = true, .finished_ms = NOW },
+		};
+
+		CHECK_INT(crash_wait_ms(&c, NOW), table[i].wait_ms);
+	}
+}
+
 /* A time in the future, after the clock was set back, must not cause a long wait. */
 TEST(pod_step, setting_the_clock_back_ends_all_waits)
 {
@@ -613,6 +652,8 @@ TEST(pod_step, waits_for_the_crash_back_off)
 	c->crash_delay_ms = 0;
 	pull_failed(c, NOW - 4000);
 	CHECK_STR(actions_of(&a, &pod, &r), "backoff c @6000");
+	c->pull_delay_ms = CRASH_DELAY_MAX_MS;
+	CHECK_STR(actions_of(&a, &pod, &r), "backoff c @10000");
 	c->retry_ms = NOW + 70;
 	CHECK_STR(actions_of(&a, &pod, &r), " @70");
 	pod_record_deinit(&r);

@@ -489,12 +489,25 @@ TEST(atomic_writer, a_crash_before_the_rename_keeps_the_old_version)
 TEST(volume_host, an_empty_dir_gets_its_mode_after_a_crash)
 {
 	scoped_free char *dir = in_dir("e");
+	scoped_free char *leftover = in_dir("e.new");
 	struct stat st;
 
-	CHECK(mkdir(dir, 0755) == 0);
+	CHECK(mkdir(leftover, 0755) == 0);
 	CHECK_OK(host_make_empty_dir(dir));
 	CHECK(stat(dir, &st) == 0);
 	CHECK_INT(st.st_mode & 0777, 0777);
+}
+
+TEST(volume_host, an_empty_dir_keeps_the_mode_of_its_pod)
+{
+	scoped_free char *dir = in_dir("e");
+	struct stat st;
+
+	CHECK_OK(host_make_empty_dir(dir));
+	CHECK(chmod(dir, 0700) == 0);
+	CHECK_OK(host_make_empty_dir(dir));
+	CHECK(stat(dir, &st) == 0);
+	CHECK_INT(st.st_mode & 0777, 0700);
 }
 
 /* ---- hostPath ---- */

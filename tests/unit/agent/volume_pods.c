@@ -36,6 +36,29 @@ TEST(volumes, a_changed_config_map_updates_the_files)
 	finish_test(&r);
 }
 
+TEST(volumes, a_failed_update_is_repeated)
+{
+	struct pod_mount m = { 0 };
+	const char *directory, *obstacle;
+	struct run r;
+
+	start_test(&r);
+	fake_client_put(&r.fake, CONFIG_MAP("one"));
+	set_up(&r, "{\"name\":\"v\",\"configMap\":{\"name\":\"cm\"}}");
+	directory = mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m);
+	obstacle = arena_printf(&r.a, "%s/..data_tmp", directory);
+	CHECK(mkdir(obstacle, 0755) == 0);
+	fake_client_put(&r.fake, CONFIG_MAP("two"));
+	settle(&r);
+	CHECK_STR(text_of(&r, directory, "k"), "one");
+	CHECK(rmdir(obstacle) == 0);
+	settle_ms(&r, 61 * 1000);
+	CHECK_STR(text_of(&r, directory, "k"), "two");
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
 static const char *volume_metrics(struct run *r)
 {
 	scoped_buf text = { 0 };
