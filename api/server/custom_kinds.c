@@ -184,8 +184,8 @@ static void forget_kind(struct custom_kinds *k, struct bytes name)
 	pthread_mutex_unlock(&k->lock);
 }
 
-struct custom *custom_kinds_find(struct custom_kinds *k, struct store *store, const char *group,
-				 const char *version, const char *resource)
+struct custom *custom_kinds_defined(struct custom_kinds *k, struct store *store, const char *group,
+				    const char *version, const char *resource)
 {
 	scoped_free char *name = mem_printf("%s/%s.%s", version, resource, group);
 	struct store_kv *kv = get_definition(store, resource, group);
@@ -203,6 +203,17 @@ struct custom *custom_kinds_find(struct custom_kinds *k, struct store *store, co
 	}
 	store_kv_unref(kv);
 	return custom;
+}
+
+struct custom *custom_kinds_find(struct custom_kinds *k, struct store *store, const char *group,
+				 const char *version, const char *resource)
+{
+	struct custom *custom = custom_kinds_defined(k, store, group, version, resource);
+
+	if (custom == NULL || custom->is_served)
+		return custom;
+	custom_unref(custom);
+	return NULL;
 }
 
 bool custom_kinds_is_slow(struct custom_kinds *k, struct store *store, const char *group,

@@ -23,6 +23,9 @@ void custom_kinds_free(struct custom_kinds *k); /* NULL is fine. */
 /* Returns a reference. NULL: there is no such kind, or its names are not accepted. */
 struct custom *custom_kinds_find(struct custom_kinds *k, struct store *store, const char *group,
 				 const char *version, const char *resource);
+/* The same, also for a version that is not served. */
+struct custom *custom_kinds_defined(struct custom_kinds *k, struct store *store, const char *group,
+				    const char *version, const char *resource);
 
 /* Would custom_kinds_find() take more than a few milliseconds to compile the schema? Then call it
  * on a worker thread first. */

@@ -417,6 +417,22 @@ void flow_run(struct api_request *r, struct backlog_item *step,
 		backlog_run(account, step, run_step);
 }
 
+void flow_run_now(struct api_request *r, struct backlog_item *step,
+		  void (*run)(struct backlog_item *step))
+{
+	struct backlog_client *account = find_account(r);
+
+	step->owner = r;
+	step->step = run;
+	if (account == NULL) {
+		run_step(step);
+		return;
+	}
+	backlog_begin(account);
+	run_step(step);
+	backlog_end(account);
+}
+
 bool flow_yield(struct api_request *r, struct backlog_item *step,
 		void (*resume)(struct backlog_item *step))
 {

@@ -85,6 +85,9 @@ size_t flow_slice_bytes(struct api_request *r, size_t bytes);
  * busy. The caller keeps the request alive; its client may disconnect meanwhile. */
 void flow_run(struct api_request *r, struct backlog_item *step,
 	      void (*run)(struct backlog_item *step));
+/* The same at once, for a step that has already waited. Its user still pays for the time. */
+void flow_run_now(struct api_request *r, struct backlog_item *step,
+		  void (*run)(struct backlog_item *step));
 /* Between the items of a long loop. True: the request has had its time, and `resume` is called later. */
 bool flow_yield(struct api_request *r, struct backlog_item *step,
 		void (*resume)(struct backlog_item *step));

@@ -168,7 +168,7 @@ struct api_request {
 	/* Set with a refusal that only holds until this key exists: the write waits briefly for it. */
 	const char *awaited_key;
 	struct webhook_run *webhooks;   /* To be called; NULL = none. (webhook/admission_calls.c) */
-	struct known_version *versions; /* Converted by webhooks. (webhook/versions.c) */
+	struct known_version *versions; /* Converted by webhooks. (webhook/conversion_retry.c) */
 
 	/* The pipeline (pipeline.c) */
 	struct arena arena;

@@ -240,6 +240,7 @@ void api_server_end(struct api_server *s)
 	MAP_FOR(void, hash, &s->hashes)
 		free(hash);
 	map_deinit(&s->hashes);
+	map_deinit(&s->committing);
 	flow_deinit(&s->flow);
 	fairness_free(s->fairness);
 	backlog_free(s->backlog);

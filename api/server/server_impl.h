@@ -30,6 +30,7 @@ struct api_server {
 	bool stopping;
 	struct list documents; /* Created at first use. (documents.c) */
 	struct map hashes;     /* Of the OpenAPI documents of built-in groups. (paths.c) */
+	struct map committing; /* Writes that await the store, by key. (verbs/write.c) */
 	struct custom_kinds *kinds;
 	struct list_pieces *pieces;  /* Encoded parts of lists. */
 	struct event_cache *events;  /* Encoded events of watches. */

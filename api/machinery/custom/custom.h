@@ -51,12 +51,14 @@ struct custom {
 	uint64_t look;                 /* Changes when objects may be presented differently. */
 	/* The definition is being deleted: no objects may be created. */
 	bool terminating;
+	bool is_served; /* Other versions are only compiled because managedFields names them. */
 	/* Only with CUSTOM_HEAD. Changes when the kind's OpenAPI document changes. */
 	char published[DOCUMENT_HASH_SIZE];
 };
 
 /* Compiles a version of a definition. definition: a canonical tree of CustomResourceDefinition, not
- * referenced afterwards. Uses the accepted names. ERR_NOT_FOUND: the version is not served. */
+ * referenced afterwards. Uses the accepted names. ERR_NOT_FOUND: the version is not defined, or
+ * with CUSTOM_HEAD not served. */
 enum custom_part {
 	CUSTOM_WHOLE, /* For requests. */
 	CUSTOM_HEAD,  /* Without the schema: for discovery and for metadata. */

@@ -330,8 +330,9 @@ static struct err *fill_custom(struct custom *c, const struct value *definition,
 
 	c->terminating = metadata_is_deleting(definition);
 	/* The garbage collector needs a version to delete the last objects. */
-	if (version == NULL || (!value_true(value_get(version, "served")) &&
-				!(c->terminating && value_true(value_get(version, "storage")))))
+	c->is_served = value_true(value_get(version, "served")) ||
+		       (c->terminating && value_true(value_get(version, "storage")));
+	if (version == NULL || (part == CUSTOM_HEAD && !c->is_served))
 		return err_new(ERR_NOT_FOUND, "version %s is not served", name);
 	c->api_version = arena_printf(a, "%s/%s", group, name);
 	c->storage_version = value_cstr(a, storage_version(versions));

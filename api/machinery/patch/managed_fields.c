@@ -164,7 +164,7 @@ static struct err *convert_object(const struct managed_change *c, struct bytes a
 				  const struct value *from, struct type *to, struct value *ret)
 {
 	if (c->versions != NULL)
-		return c->versions->show(c->versions, api_version, from, to, ret);
+		return c->versions->show(c->versions, api_version, c->type, from, to, ret);
 	return convert_copy(c, *to, from, ret);
 }
 

@@ -11,11 +11,11 @@
 
 /*
  * Converts an object to another version of its kind, because managers own fields in the version
- * that they used. *ret_type: the type of *ret. On error, fields with equal names are treated as
- * equal.
+ * that they used. *ret_type: the type of *ret. ERR_NOT_FOUND: the version is gone, so fields
+ * with equal names are treated as equal. Other errors have the same effect, but fail a pruning.
  */
 struct managed_versions {
-	struct err *(*show)(struct managed_versions *v, struct bytes api_version,
+	struct err *(*show)(struct managed_versions *v, struct bytes api_version, struct type from,
 			    const struct value *object, struct type *ret_type, struct value *ret);
 };
 

@@ -10,9 +10,6 @@
  * kubectl's manager also knows the annotation of client-side apply: fields that it shows as applied
  * with the live value are no conflict. The annotation is kept up to date, so that users can switch
  * back.
- *
- * Unlike in Kubernetes, field sets in other versions of a custom kind are pruned by name, without
- * conversion of the object.
  */
 #include "api/machinery/convert.h"
 #include "api/machinery/custom/custom.h"
@@ -305,77 +302,125 @@ static struct value prune_fields(const struct apply *p, const struct value *merg
 			    false);
 }
 
-/* ---- pruning of a built-in object whose managers use both of its versions ---- */
+/* ---- pruning of an object whose managers use several versions ---- */
 
-static struct type type_of_entry(const struct apply *p, const struct managed_entry *e)
-{
-	return schema_type_gvk(e->api_version, BYTES_STR(type_name(p->type)));
-}
+struct shown {
+	struct type type;
+	struct value value;
+};
 
-/* The type of the apply itself if no manager uses another. */
-static struct type find_other_version(const struct apply *p)
+/* Without a webhook, the versions of a custom kind have the same names. */
+static bool uses_other_version(const struct apply *p)
 {
-	if (type_is_custom(p->type) || p->update->versions != NULL)
-		return p->type;
+	if (type_is_custom(p->type) && p->update->versions == NULL)
+		return false;
 	for (size_t i = 0; i < p->entries.count; i++) {
 		const struct managed_entry *e = &p->entries.items[i];
 
 		if (e->set != NULL && !bytes_eq(e->api_version, p->writer.api_version))
-			return type_of_entry(p, e);
+			return true;
 	}
-	return p->type;
+	return false;
 }
 
-/* As in Kubernetes, the result has the fields that JSON always shows. */
-static struct err *show_in(struct arena *a, struct type from, struct type to, struct value *v)
+/* As in Kubernetes, a built-in result has the fields that JSON always shows. */
+static struct err *show_in(const struct apply *p, struct bytes version, struct shown *s)
 {
-	if (type_eq(from, to))
+	struct managed_versions *versions = p->update->versions;
+	const struct shown from = *s;
+	struct arena *a = p->arena;
+	char own[API_VERSION_MAX];
+
+	if (bytes_eq_str(version, type_api_version(from.type, own)))
 		return NULL;
-	*v = value_copy(a, v);
-	TRY(codec_normalize(a, from, v, NULL));
-	TRY(convert_value(a, from, to, v));
-	TRY(codec_json_form(a, to, v));
-	return codec_normalize_applied(a, to, v);
+	if (versions != NULL)
+		return versions->show(versions, version, from.type, &from.value, &s->type,
+				      &s->value);
+	s->type = schema_type_gvk(version, BYTES_STR(type_name(from.type)));
+	s->value = value_copy(a, &from.value);
+	TRY(codec_normalize(a, from.type, &s->value, NULL));
+	TRY(convert_value(a, from.type, s->type, &s->value));
+	TRY(codec_json_form(a, s->type, &s->value));
+	return codec_normalize_applied(a, s->type, &s->value);
 }
 
-/* Returns to `pruned` the fields of `merged` that have an owner in `version`. Both have type t. */
-static struct err *restore_owned(const struct apply *p, struct type t, struct type version,
-				 struct value merged, struct value *pruned)
+/* Returns to `pruned` the fields of `merged` that have an owner in `version`. Both keep their type. */
+static struct err *restore_owned(const struct apply *p, struct bytes version, struct shown merged,
+				 struct shown *pruned)
 {
 	struct arena *a = p->arena;
 	struct field_set owned = { 0 };
 	const struct field_set *lost;
+	struct shown shown = merged;
+	char first[API_VERSION_MAX];
+	struct err *e;
 
 	for (size_t i = 0; i < p->entries.count; i++) {
-		if (type_eq(type_of_entry(p, &p->entries.items[i]), version))
+		if (bytes_eq(p->entries.items[i].api_version, version))
 			field_set_add_all(a, &owned, p->entries.items[i].set);
 	}
-	TRY(show_in(a, t, version, &merged));
-	TRY(show_in(a, t, version, pruned));
-	lost = field_set_difference(a, all_fields(a, version, &merged),
-				    all_fields(a, version, pruned));
-	lost = field_set_difference(a, lost,
-				    apply_with_parents(a, version, field_set_finish(a, &owned)));
-	*pruned = apply_remove(a, version, &merged, lost, true);
-	return show_in(a, version, t, pruned);
+	type_api_version(merged.type, first);
+	e = show_in(p, version, &shown);
+	if (e == NULL) {
+		merged = shown;
+		TRY(show_in(p, version, pruned));
+	} else if (e->code == ERR_NOT_FOUND) {
+		err_free(e); /* The fields of a removed version count by their names. */
+	} else {
+		return e;
+	}
+	lost = field_set_difference(a, all_fields(a, merged.type, &merged.value),
+				    all_fields(a, merged.type, &pruned->value));
+	lost = field_set_difference(
+		a, lost, apply_with_parents(a, merged.type, field_set_finish(a, &owned)));
+	pruned->value = apply_remove(a, merged.type, &merged.value, lost, true);
+	return show_in(p, BYTES_STR(first), pruned);
 }
 
-/* Like prune_fields, in the version of the applier's last entry. */
+/* Like prune_fields, in the version of the applier's last entry. An error leaves `object` as it is. */
 static struct err *prune_converted(const struct apply *p, const struct managed_entry *last,
-				   struct type other, struct value *merged)
+				   struct value *object)
 {
 	struct arena *a = p->arena;
-	const struct type t = type_of_entry(p, last);
-	const struct field_set *given_up = apply_with_parents(a, t, last->set), *lost;
-	struct value pruned;
+	struct shown merged = { p->type, *object }, pruned;
+	struct value seen = value_object();
+	const struct field_set *given_up, *lost;
 
-	TRY(show_in(a, p->type, t, merged));
-	pruned = apply_remove(a, t, merged, given_up, true);
-	TRY(restore_owned(p, t, t, *merged, &pruned));
-	TRY(restore_owned(p, t, type_eq(t, other) ? p->type : other, *merged, &pruned));
-	lost = field_set_difference(a, all_fields(a, t, merged), all_fields(a, t, &pruned));
-	*merged = apply_remove(a, t, merged, field_set_intersection(a, lost, given_up), false);
-	return show_in(a, t, p->type, merged);
+	TRY(show_in(p, last->api_version, &merged));
+	given_up = apply_with_parents(a, merged.type, last->set);
+	pruned = (struct shown){ merged.type,
+				 apply_remove(a, merged.type, &merged.value, given_up, true) };
+	value_set_key(a, &seen, last->api_version, value_null());
+	TRY(restore_owned(p, last->api_version, merged, &pruned));
+	for (size_t i = 0; i < p->entries.count; i++) {
+		const struct managed_entry *e = &p->entries.items[i];
+
+		if ((e->set == NULL && !is_writer(p, e)) ||
+		    value_get_key(&seen, e->api_version) != NULL)
+			continue;
+		value_set_key(a, &seen, e->api_version, value_null());
+		TRY(restore_owned(p, e->api_version, merged, &pruned));
+	}
+	lost = field_set_difference(a, all_fields(a, merged.type, &merged.value),
+				    all_fields(a, merged.type, &pruned.value));
+	merged.value = apply_remove(a, merged.type, &merged.value,
+				    field_set_intersection(a, lost, given_up), false);
+	TRY(show_in(p, p->writer.api_version, &merged));
+	*object = merged.value;
+	return NULL;
+}
+
+/* Prunes by names if the version of the applier's last entry has been removed. */
+static struct err *prune_by_webhook(const struct apply *p, const struct managed_entry *last,
+				    struct value *object)
+{
+	struct err *e = prune_converted(p, last, object);
+
+	if (e == NULL || e->code != ERR_NOT_FOUND)
+		return e;
+	err_free(e);
+	*object = prune_fields(p, object, last->set);
+	return NULL;
 }
 
 /* ---- annotation of client-side apply ---- */
@@ -456,6 +501,15 @@ static void adopt_fields(struct apply *p)
 	managed_note(&c, &before, &p->entries);
 }
 
+static bool may_give_up_fields(const struct apply *p, const struct managed_entry *last,
+			       const struct field_set *set)
+{
+	if (last->set != NULL && p->update->versions != NULL &&
+	    !bytes_eq(last->api_version, p->writer.api_version))
+		return true;
+	return field_set_difference(p->arena, last->set, set) != NULL;
+}
+
 static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 {
 	struct arena *a = p->arena;
@@ -463,17 +517,20 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 						    apply_field_set(a, p->type, p->applied));
 	struct managed_entry *own = managed_entries_need(a, &p->entries, &p->writer);
 	const struct managed_entry last = *own;
-	const struct type other = find_other_version(p);
+	const bool has_versions = uses_other_version(p);
 	struct value merged =
 		apply_merge(last.set != NULL ? a : p->result, p->type, p->live, p->applied);
 
 	own->set = set;
 	own->api_version = p->writer.api_version;
-	if (last.set != NULL && !type_eq(other, p->type)) {
-		TRY(prune_converted(p, &last, other, &merged));
+	if (last.set != NULL && has_versions && p->update->versions == NULL) {
+		TRY(prune_converted(p, &last, &merged));
 		merged = value_copy_deep(p->result, &merged); /* A conversion makes texts. */
-	} else if (field_set_difference(a, last.set, set) != NULL) {
-		merged = prune_fields(p, &merged, last.set);
+	} else if (may_give_up_fields(p, &last, set)) {
+		if (has_versions)
+			TRY(prune_by_webhook(p, &last, &merged));
+		else
+			merged = prune_fields(p, &merged, last.set);
 		/* Pruning removes what it has emptied, but an applied null, {} or [] must stay. */
 		merged = apply_merge(p->result, p->type, &merged, p->applied);
 	} else if (last.set != NULL) { /* Most applies give up no field. */

@@ -192,7 +192,8 @@ void policies_free(struct policies *p); /* Accepts NULL. */
  * request; null: none. */
 bool policy_binding_matches(struct admission *ad, const struct policy_binding *b,
 			    const struct value *ns, struct policy_view *ret);
-/* Policies and webhooks are exempt from all but static ones, so that they can be repaired. (policy_match.c) */
+/* Policies and webhooks are exempt from all but static ones, so that they can be repaired. So is the
+ * deletion of a deleted definition's objects. (policy_match.c) */
 bool policy_is_exempt(const struct admission *ad);
 
 /* ---- admission plugins ---- (param_access.c, validating.c, mutating.c) */

@@ -4,6 +4,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
+#include "api/server/local.h"
 #include "api/server/policy/policy.h"
 #include "api/server/verbs/verbs.h"
 
@@ -17,9 +18,18 @@ const char *policy_operation(enum operation o)
 	return operations[o];
 }
 
+/* Kubernetes removes these objects directly from its storage. Their operator may be gone. */
+static bool is_cleanup_of_definition(const struct api_request *r)
+{
+	return r->custom != NULL && r->custom->terminating && api_local_of(r) != NULL &&
+	       strcmp(r->at.verb, "deletecollection") == 0 &&
+	       strcmp(r->user.name, "system:apiserver") == 0;
+}
+
 bool policy_is_exempt(const struct admission *ad)
 {
-	return strcmp(ad->r->at.group, "admissionregistration.k8s.io") == 0;
+	return strcmp(ad->r->at.group, "admissionregistration.k8s.io") == 0 ||
+	       is_cleanup_of_definition(ad->r);
 }
 
 static bool is_namespace(const struct api_request *r)

@@ -3,7 +3,7 @@
  * step: field management around a write (api/machinery/patch/managed_fields.h).
  *
  * A writer that uses another version of a custom kind owns the fields of that version. With a
- * conversion webhook, objects are converted first (webhook/versions.c).
+ * conversion webhook, objects are converted first (webhook/conversion_retry.c).
  */
 #include "api/server/verbs/ownership.h"
 
@@ -11,6 +11,8 @@
 #include "api/machinery/convert.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/patch/managed_fields.h"
+#include "api/server/custom_kinds.h"
+#include "api/server/server_impl.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/webhook/conversion.h"
 #include "base/map.h"
@@ -22,28 +24,27 @@ struct versions {
 };
 
 static struct err *convert_to_version(struct managed_versions *v, struct bytes api_version,
-				      const struct value *object, struct type *ret_type,
-				      struct value *ret)
+				      struct type from, const struct value *object,
+				      struct type *ret_type, struct value *ret)
 {
 	struct versions *s = container_of(v, struct versions, of);
 	struct api_request *r = s->r;
 	size_t group = strlen(r->at.group);
 	const char *text = arena_text(r->a, api_version);
-	const struct schema *schema;
 	struct custom *custom = NULL;
 	struct err *e;
 
 	if (s->pending != NULL)
 		return s->pending; /* Conversions are requested one by one. */
 	if (strncmp(text, r->at.group, group) == 0 && text[group] == '/')
-		api_find_kind(r->server, r->at.group, text + group + 1, r->at.resource, &schema,
-			      &custom);
+		custom = custom_kinds_defined(r->server->kinds, api_store(r->server), r->at.group,
+					      text + group + 1, r->at.resource);
 	api_keep_custom(r, custom);
 	if (custom == NULL)
-		return err_new(ERR_NOT_FOUND, "%s is not served", text);
-	*ret_type = kind_type(schema, schema->kinds);
+		return err_new(ERR_NOT_FOUND, "%s is not defined", text);
+	*ret_type = kind_type(&custom->schema, custom->schema.kinds);
 	*ret = value_copy(r->a, object);
-	e = conversion_find(r, r->resource_type, *ret_type, ret);
+	e = conversion_find(r, from, *ret_type, ret);
 	if (conversion_is_first(e))
 		s->pending = e;
 	return e;

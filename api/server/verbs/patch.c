@@ -268,6 +268,7 @@ static struct err *decode_applied(struct api_request *r, struct value *ret)
 {
 	struct bytes json;
 	struct value v;
+	const struct value *owners;
 	char version[API_VERSION_MAX];
 	struct codec_problems repeated = { 0 };
 	scoped_arena scratch = { 0 };
@@ -297,8 +298,11 @@ static struct err *decode_applied(struct api_request *r, struct value *ret)
 			ERR_BAD_REQUEST, "invalid object type: %s%s, Kind=%s",
 			strchr(value_get_cstr(r->a, &v, "apiVersion"), '/') == NULL ? "/" : "",
 			value_get_cstr(r->a, &v, "apiVersion"), value_get_cstr(r->a, &v, "kind"));
-	if (value_path(&v, "metadata.managedFields") != NULL)
+	owners = value_path(&v, "metadata.managedFields");
+	if (owners != NULL && owners->type != VALUE_NULL)
 		return err_new(ERR_BAD_REQUEST, "metadata.managedFields must be nil");
+	if (owners != NULL)
+		value_remove(value_get(&v, "metadata"), "managedFields");
 	TRY(managed_fields_check(r->a, r->type, &v));
 	e = codec_normalize_applied(r->a, r->type, &v);
 	if (e != NULL)

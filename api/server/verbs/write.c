@@ -9,8 +9,12 @@
  *
  * The first round reads this member's memory, which may be stale; only the commit would notice.
  * So instead of answering without a commit (an error, no change, a dry run), the write waits for a
- * barrier (ReadIndex) and starts a second round, unless the request is too large. After a conflict the write is repeated, at most
- * ROUNDS_MAX times.
+ * barrier (ReadIndex) and starts a second round, unless the request is too large. After a conflict
+ * the write is repeated, at most ROUNDS_MAX times.
+ *
+ * While a write of this loop commits a change of an object, rounds for that object wait, since they
+ * would only conflict with it. Rounds are still lost to other loops and masters, and to writes that
+ * commit while a webhook is called.
  *
  * Webhooks are only called with current state, so their refusal is final. After mutating webhooks
  * the write is prepared again with their object, provided that the stored object is still the one
@@ -31,11 +35,12 @@
 #include "api/server/login/attempt.h"
 #include "api/server/request_wait.h"
 #include "api/server/request_work.h"
+#include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
 #include "base/limits.h"
 
-#define ROUNDS_MAX    12
+#define ROUNDS_MAX    256
 #define AWAIT_MS      1500 /* For r->awaited_key, */
 #define AWAIT_STEP_MS 20   /* and between two looks. */
 /*
@@ -66,6 +71,10 @@ struct write_run {
 	uint64_t await_until_ms; /* 0: the write has not waited. */
 	struct store_write store_write;
 	int64_t committed_revision;
+	struct list followers; /* The writes that wait for this commit. */
+	struct list link;      /* In the followers of another write. */
+	/* A follower misses its turn if another write commits while flow control delays it. */
+	enum { TURN_NONE, TURN_OFFERED, TURN_MISSED } turn;
 };
 
 static void begin_round(struct write_run *w);
@@ -88,11 +97,10 @@ static void fail_write(struct write_run *w, struct err *e)
 
 /* Requests that waited together were admitted before they had built their trees, so the user's
  * share is checked again. Without a client, flow control would not see those trees at all. */
-static void begin_fresh_round(struct backlog_item *step)
+static void resume_rounds(struct backlog_item *step)
 {
 	struct write_run *w = container_of(step, struct write_run, step);
 
-	w->fresh = true;
 	if (w->r->x == NULL)
 		fail_write(w, err_new(ERR_CANCELED, "the client has disconnected"));
 	else if (!request_count_bytes(w->r, 0))
@@ -105,10 +113,12 @@ static void on_barrier(struct request_barrier *b, const struct err *e, int64_t r
 {
 	struct write_run *w = container_of(b, struct write_run, barrier);
 
-	if (e != NULL)
+	if (e != NULL) {
 		fail_write(w, status_new(e->code, 0, NULL, 1, "%s", e->message));
-	else
-		flow_run(w->r, &w->step, begin_fresh_round);
+		return;
+	}
+	w->fresh = true;
+	flow_run(w->r, &w->step, resume_rounds);
 }
 
 static void wait_for_barrier(struct write_run *w)
@@ -165,9 +175,8 @@ static void respond_committed(struct backlog_item *step)
 	end_write(w);
 }
 
-static void on_committed(struct store_write *sw, const struct store_result *result)
+static void finish_commit(struct write_run *w, const struct store_result *result)
 {
-	struct write_run *w = container_of(sw, struct write_run, store_write);
 	struct api_request *r = w->r;
 	REQUEST_WORK(w->r);
 
@@ -183,6 +192,67 @@ static void on_committed(struct store_write *sw, const struct store_result *resu
 		return;
 	}
 	retry_after_conflict(w);
+}
+
+static struct write_run *find_committing(const struct write_run *w)
+{
+	return map_get(&w->r->server->committing, BYTES_STR(w->key));
+}
+
+static void follow_commit(struct write_run *w, struct write_run *ahead)
+{
+	if (w->turn == TURN_NONE) {
+		list_push_back(&ahead->followers, &w->link);
+	} else {
+		w->turn = TURN_MISSED;
+		list_push_front(&ahead->followers, &w->link);
+	}
+}
+
+static void wake_followers(struct list *followers)
+{
+	while (!list_empty(followers)) {
+		struct write_run *w = container_of(list_first(followers), struct write_run, link);
+		struct write_run *ahead = find_committing(w);
+
+		if (ahead != NULL) {
+			list_splice_back(&ahead->followers, followers);
+			return;
+		}
+		list_remove(&w->link);
+		if (w->turn == TURN_MISSED) {
+			flow_run_now(w->r, &w->step, resume_rounds);
+		} else {
+			w->turn = TURN_OFFERED;
+			flow_run(w->r, &w->step, resume_rounds);
+		}
+	}
+}
+
+/* Without a majority, their commits would time out one after the other. */
+static void release_followers(struct list *followers)
+{
+	LIST_FOR_SAFE(link, followers) {
+		list_remove(link);
+		wait_for_barrier(container_of(link, struct write_run, link));
+	}
+}
+
+static void on_committed(struct store_write *sw, const struct store_result *result)
+{
+	struct write_run *w = container_of(sw, struct write_run, store_write);
+	struct list followers;
+
+	list_init(&followers);
+	list_splice_back(&followers, &w->followers);
+	if (find_committing(w) == w)
+		map_remove(&w->r->server->committing, BYTES_STR(w->key));
+	finish_commit(w, result);
+	if (result->err != NULL &&
+	    (result->err->code == ERR_TIMEOUT || result->err->code == ERR_UNAVAILABLE))
+		release_followers(&followers);
+	else
+		wake_followers(&followers);
 }
 
 /* The put of the request's object; NULL: it is deleted. */
@@ -233,6 +303,9 @@ static void submit_commit(struct write_run *w)
 					       .charged = needs_share(w->r) ? find_put(w->r) : NULL,
 					       .loop = w->r->loop,
 					       .done = on_committed };
+	/* Nothing waits for a create, whose key is that of its whole collection. */
+	if (w->r->old_revision != 0 && find_committing(w) == NULL)
+		map_set(&w->r->server->committing, BYTES_STR(w->key), w);
 	store_write_submit(api_store(w->r->server), &w->store_write);
 }
 
@@ -264,6 +337,17 @@ static void start_conversion(struct write_run *w, struct store_kv **kv, const ch
 	conversion_begin(&w->conversion);
 }
 
+/* The conversion may have undone the whole change. */
+static bool equals_stored(const struct write_run *w, struct bytes value)
+{
+	struct store_kv *kv = store_get_now(api_store(w->r->server), BYTES_STR(w->key), NULL);
+	const bool is_same = kv != NULL && kv->mod_revision == w->r->old_revision &&
+			     bytes_eq(store_kv_value(kv), value);
+
+	store_kv_unref(kv);
+	return is_same;
+}
+
 static void on_changed_converted(struct conversion *c, struct err *e)
 {
 	struct write_run *w = container_of(c, struct write_run, conversion);
@@ -275,9 +359,19 @@ static void on_changed_converted(struct conversion *c, struct err *e)
 	}
 	/* CUSTOM_CONVERTED is not stored. */
 	ASSERT(value.len > 0 && value.data[0] == CUSTOM_CONVERTED);
-	find_put(w->r)->value =
-		(ProtobufCBinaryData){ .len = value.len - 1,
-				       .data = arena_dup(w->r->a, value.data + 1, value.len - 1) };
+	value = BYTES(value.data + 1, value.len - 1);
+	if (equals_stored(w, value)) {
+		if (!w->fresh) {
+			wait_for_barrier(w);
+			return;
+		}
+		w->r->object = w->r->old;
+		w->done = true;
+	} else {
+		find_put(w->r)->value =
+			(ProtobufCBinaryData){ .len = value.len,
+					       .data = arena_dup(w->r->a, value.data, value.len) };
+	}
 	store_object(w);
 }
 
@@ -354,6 +448,9 @@ static struct err *read_old(struct write_run *w, bool *ret_due)
 	struct store_kv *kv = store_get_now(api_store(r->server), BYTES_STR(w->key), NULL);
 	struct err *e;
 
+	if (kv != NULL && kv->mod_revision != r->old_revision)
+		r->versions =
+			NULL; /* Those of a lost round would only count towards their limit. */
 	*ret_due = false;
 	r->old = value_null();
 	r->old_revision = 0;
@@ -513,10 +610,16 @@ static void on_old_converted(struct conversion *c, struct err *e)
 static void begin_round(struct write_run *w)
 {
 	struct api_request *r = w->r;
+	struct write_run *ahead = find_committing(w);
 	bool due = false;
 	struct err *e;
 	REQUEST_WORK(r);
 
+	if (ahead != NULL) {
+		follow_commit(w, ahead);
+		return;
+	}
+	w->turn = TURN_NONE;
 	w->rounds++;
 	r->attempt = w->rounds;
 	if (w->rounds > 1)
@@ -561,6 +664,7 @@ void write_begin_converted(struct api_request *r, const struct write *write, con
 	w->r = request_ref(r);
 	w->write = write;
 	w->key = key;
+	list_init(&w->followers);
 	w->converted = converted;
 	w->definition = definition;
 	w->warnings = r->warning_count;

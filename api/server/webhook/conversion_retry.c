@@ -18,6 +18,7 @@ struct known_version {
 	struct store_kv *kv;
 	struct conversion conversion;
 	const char *wrong; /* Why the conversion failed; NULL: it did not, or has not been tried. */
+	bool is_optional;  /* The webhook may have dropped a version that is not served. */
 	void (*done)(void *data, struct err *e);
 	void *data;
 };
@@ -34,6 +35,8 @@ static struct bytes write_json(struct api_request *r, struct type t, const struc
 	struct value copy = value_copy(r->a, object);
 	scoped_buf text = { 0 };
 
+	/* The mark keeps a field that an apply has pruned from getting its default yet. */
+	buf_add_byte(&text, CUSTOM_CONVERTED);
 	codec_json_write(t, &copy, NULL, &text);
 	return BYTES(arena_dup(r->a, text.data, text.len), text.len);
 }
@@ -74,7 +77,8 @@ struct err *conversion_find(struct api_request *r, struct type from, struct type
 			break;
 	}
 	if (known != NULL && known->wrong != NULL)
-		return err_new(ERR_INTERNAL, "%s", known->wrong);
+		return err_new(known->is_optional ? ERR_NOT_FOUND : ERR_INTERNAL, "%s",
+			       known->wrong);
 	if (known != NULL) {
 		TRY(custom_read_stored(r->a, to.schema->custom, known->to, object));
 		take_generated(r->a, object, &original);
@@ -88,6 +92,7 @@ struct err *conversion_find(struct api_request *r, struct type from, struct type
 	known->key = key;
 	known->from = write_json(r, from, object);
 	known->api_version = arena_strdup(r->a, version);
+	known->is_optional = !to.schema->custom->is_served;
 	r->versions = known;
 	return &first;
 }
@@ -102,6 +107,10 @@ static void on_converted(struct conversion *c, struct err *e)
 	else
 		known->wrong = arena_strdup(c->r->a, e->message);
 	store_kv_unref(known->kv);
+	if (known->is_optional) {
+		err_free(e);
+		e = NULL;
+	}
 	known->done(known->data, e);
 }
 

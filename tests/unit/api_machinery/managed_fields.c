@@ -791,7 +791,7 @@ struct renamed {
 };
 
 static struct err *show_renamed(struct managed_versions *v, struct bytes api_version,
-				const struct value *object, struct type *ret_type,
+				struct type from, const struct value *object, struct type *ret_type,
 				struct value *ret)
 {
 	struct world *w = container_of(v, struct renamed, of)->w;
