@@ -100,9 +100,17 @@ class Pods:
         ready, since_s = self.random.choice([(True, LONG_AGO_S), (True, LONG_AGO_S), (True, RECENTLY_S), (False, LONG_AGO_S)])
         return self.with_one(is_pending, lambda key: self.run(key, ready, since_s))
 
+    def has_surplus_ordinal(self):
+        for spec in (item["spec"] for item in self.pair.items("StatefulSet").values()):
+            first = dig(spec, "ordinals.start", 0)
+            if set(self.matching(is_pending)) - {f"Pod web-{first + index}" for index in range(spec["replicas"])}:
+                return True
+        return False
+
     def start_all(self):
-        """Only while all pods have one version: a rollout would react between the requests."""
-        if len({pod["spec"]["containers"][0]["image"] for pod in self.pair.items("Pod").values() if is_active(pod)}) > 1:
+        """Starts only one pod if a rollout or a scale-down would react between the requests."""
+        images = {pod["spec"]["containers"][0]["image"] for pod in self.pair.items("Pod").values() if is_active(pod)}
+        if len(images) > 1 or self.has_surplus_ordinal():
             return self.with_one(is_pending, lambda key: self.run(key, True, LONG_AGO_S))
         keys = self.matching(is_pending)
         for key in keys:
