@@ -266,7 +266,7 @@ static void update_containers(struct pod_worker *w)
 	size_t old_count = w->run_count;
 
 	pod_record_update(&w->record, &w->tree->pod);
-	w->runs = mem_zalloc((w->record.count + 1) * sizeof(*w->runs));
+	w->runs = mem_zalloc((w->record.count + 1) * sizeof(struct container_run *));
 	w->run_count = w->record.count;
 	for (size_t i = 0; i < w->run_count; i++) {
 		const char *name = w->record.containers[i].name;

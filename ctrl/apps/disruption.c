@@ -499,6 +499,7 @@ static void enqueue_of_owner(struct enqueue *e, const struct cache_row *old,
 	const struct cache_row *owner = row == NULL ? old : row;
 	struct cache_cursor at;
 
+	ASSERT(owner != NULL || e->all);
 	if (e->all || (old != NULL && row != NULL && old->generation == row->generation))
 		return;
 	/* The ReplicaSet of a Deployment does not matter, once both are known. */

@@ -36,6 +36,12 @@ static bool has_ended(const struct job *j)
 	       condition_is(&j->old_status, "Failed", "True");
 }
 
+static void set_start_time(struct job *j)
+{
+	value_set(j->rc->arena, j->status, "startTime",
+		  condition_time(j->rc->arena, reconcile_now_s(j->rc)));
+}
+
 static void finish_job(struct job *j)
 {
 	bool failed = strcmp(j->end.type, JOB_FAILING) == 0;
@@ -45,6 +51,9 @@ static void finish_job(struct job *j)
 	    value_count(value_get(j->status, "uncountedTerminatedPods")) > 0)
 		return;
 	set_condition(j, failed ? "Failed" : "Complete", "True", j->end.reason, j->end.message);
+	/* A suspension has removed it, and the API server refuses a finished Job without it. */
+	if (value_get(j->status, "startTime") == NULL && j->completions != 0)
+		set_start_time(j);
 	if (failed) {
 		j->event = (struct plan_op_event){ j->about, EVENT_WARNING, j->end.reason,
 						   j->end.message };
@@ -71,8 +80,7 @@ static void suspend_or_resume(struct job *j)
 		set_condition(j, "Suspended", "False", "JobResumed", "Job resumed");
 		j->event =
 			(struct plan_op_event){ j->about, EVENT_NORMAL, "Resumed", "Job resumed" };
-		value_set(j->rc->arena, j->status, "startTime",
-			  condition_time(j->rc->arena, reconcile_now_s(j->rc)));
+		set_start_time(j);
 	}
 }
 
@@ -120,8 +128,7 @@ static void sync_job(struct job *j)
 	const struct plan_op *failure = plan_failure(j->rc->results);
 
 	if (!j->suspended && value_get(j->status, "startTime") == NULL)
-		value_set(j->rc->arena, j->status, "startTime",
-			  condition_time(j->rc->arena, reconcile_now_s(j->rc)));
+		set_start_time(j);
 	job_tally(j);
 	/*
 	 * Finishing deletes the Pods, but those of a Job that is being deleted may be orphaned on

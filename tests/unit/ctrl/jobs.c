@@ -386,6 +386,24 @@ TEST(jobs, a_failing_job_does_not_count_a_terminating_pod_that_its_policy_ignore
 	world_deinit(&w);
 }
 
+TEST(jobs, a_job_that_finishes_while_suspended_has_a_start_time)
+{
+	static const char *const phases[] = { "'phase':'Succeeded'", "'phase':'Failed'" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(phases); i++) {
+		struct world w;
+
+		world_start(&w);
+		world_put(&w, JOB("u-j", "", "'suspend':true,'completions':1,'backoffLimit':0,"));
+		world_run(&w, 1000);
+		CHECK_STR(world_field(&w, "jobs.batch", "n", "j", "status.startTime"), "");
+		put_bound_pod(&w, "a", "", phases[i]);
+		world_run(&w, 3000);
+		CHECK(world_field(&w, "jobs.batch", "n", "j", "status.startTime")[0] != '\0');
+		world_deinit(&w);
+	}
+}
+
 #define ENDED_AT(time) "[{'state':{'terminated':{'exitCode':1,'finishedAt':'" time "'}}}]"
 
 TEST(jobs, the_back_off_begins_with_the_failure_that_was_reported_last)

@@ -30,9 +30,9 @@ def unused_condition(claim):
 
 
 def start_of_suspended_job(job):
-    """Since 1.36, a suspension removes it."""
-    conditions = job["status"].get("conditions", [])
-    if job["spec"]["suspend"] and any(c["type"] == "Suspended" and c["status"] == "True" for c in conditions):
+    """Since 1.36, a suspension removes it. Tripod sets it again when the Job finishes."""
+    conditions = {c["type"] for c in job["status"].get("conditions", []) if c["status"] == "True"}
+    if job["spec"]["suspend"] and "Suspended" in conditions and not conditions & {"Complete", "Failed"}:
         job["status"].pop("startTime", None)
 
 
