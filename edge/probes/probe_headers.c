@@ -45,6 +45,13 @@ static const char *choose_host(struct arena *a, const struct edge_probe *probe,
 	return probe_url_authority(a, url);
 }
 
+static bool replaces_default(const struct edge_probe *probe, const char *name, bool is_fallback)
+{
+	const struct edge_header *own = find_first(probe, name);
+
+	return own != NULL && !(is_fallback && is_named(own, "Authorization"));
+}
+
 struct probe_headers probe_headers_make(struct arena *a, const struct edge_probe *probe,
 					const struct probe_url *url, bool is_fallback)
 {
@@ -68,7 +75,8 @@ struct probe_headers probe_headers_make(struct arena *a, const struct edge_probe
 				(struct http_header){ BYTES_STR(h->name), h->value };
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(defaults); i++)
-		if (defaults[i].value != NULL && find_first(probe, defaults[i].name) == NULL)
+		if (defaults[i].value != NULL &&
+		    !replaces_default(probe, defaults[i].name, is_fallback))
 			out.list[out.count++] =
 				(struct http_header){ BYTES_STR(defaults[i].name),
 						      BYTES_STR(defaults[i].value) };

@@ -145,6 +145,18 @@ TEST(probe_headers, follow_the_pod_and_redirects)
 	}
 }
 
+TEST(probe_headers, a_hook_without_tls_sends_the_login_of_a_redirect_but_not_its_own)
+{
+	struct edge_header own = { "Authorization", BYTES_STR("secret") };
+	const struct edge_probe probe = { .headers = &own, .header_count = 1 };
+	const struct probe_url url = { .host = "h", .path = "/", .authorization = "Basic YTpi" };
+	scoped_arena a = { 0 };
+	const struct probe_headers made = probe_headers_make(&a, &probe, &url, true);
+
+	CHECK_INT(made.count, 3); /* After Accept and Connection. */
+	CHECK(bytes_eq_str(made.list[2].value, "Basic YTpi"));
+}
+
 TEST(edge_messages, a_result_has_a_known_verdict_and_a_short_reason)
 {
 	static const uint8_t text[EDGE_REASON_BYTES + 1];
