@@ -172,7 +172,7 @@ def has_lost_owners(d):
 
 
 def drops_last_finalizer(d):
-    if d.kind.is_custom or d.request.method not in ("PUT", "PATCH"):
+    if d.request.method not in ("PUT", "PATCH"):
         return False
     return trees.get(d.before, "metadata", "deletionTimestamp") and not trees.get(sent_content(d), "metadata", "finalizers")
 
@@ -184,7 +184,8 @@ def unchanged_field_has_no_conflict(d):
     if not is_apply(d) or statuses(d) != (200, 409):
         return False
     conflicts = {field for field, _ in d.theirs.causes}
-    unchanged = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if is_unchanged(d, manager, field)}
+    earlier = owners.claims(d.owners_before) or {claim for claim in owners.claims(d.ours.owners[0]) if claim[0].name == "before-first-apply"}
+    unchanged = {owners.spell(field) for manager, field in earlier if is_unchanged(d, manager, field)}
     return conflicts and conflicts <= unchanged
 
 
@@ -416,7 +417,9 @@ def apply_leaves_no_husk(d):
     if d.kind.is_custom and d.places == [(".spec.inner.metadata", ABSENT, {})]:  # In an embedded object, that null becomes empty.
         return any(values_at(d.before, "spec.inner.metadata")) and not values_at(d.request.body, "spec.inner.metadata")
     if d.level == "object":
-        return all(ours == ABSENT and is_husk(theirs) and is_given_up(d, path) for path, ours, theirs in d.places)
+        # An empty one stays there only if another manager owns it.
+        owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
+        return all(ours == ABSENT and (is_husk(theirs) or (theirs == {} and path in owned)) and is_given_up(d, path) for path, ours, theirs in d.places)
     fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
     return '"null"' in d.theirs.message and all(values_at(d.before, field) and is_given_up(d, field) for field in fields)
 
@@ -613,13 +616,16 @@ def external_name_has_no_cluster_ips(d):
 
 
 def last_answer_has_the_stored_form(d):
-    """If a write drops the last finalizer, Kubernetes stores nothing, and so repeats an empty list that it would store as null."""
+    """If a write drops the last finalizer, Kubernetes stores nothing, and so repeats an empty list that it would store as null,
+    or a field that the storage version lacks."""
+    if d.kind.is_custom:
+        return only_at(d, r"^\.spec\.newer$") and drops_last_finalizer(d) and d.places[0][1] == ABSENT
     return d.level == "object" and drops_last_finalizer(d) and all((ours, theirs) == (None, []) for _, ours, theirs in d.places)
 
 
 def last_answer_has_the_stored_bytes(d):
     """It then also repeats a null that it would store as no bytes."""
-    return only_at(d, r"^\.(data|binaryData)\.") and drops_last_finalizer(d) and all(place[1:] == ("", None) for place in d.places)
+    return not d.kind.is_custom and only_at(d, r"^\.(data|binaryData)\.") and drops_last_finalizer(d) and all(place[1:] == ("", None) for place in d.places)
 
 
 def node_port_of_an_external_name_is_allocated(d):
