@@ -628,6 +628,14 @@ def last_answer_has_the_stored_bytes(d):
     return not d.kind.is_custom and only_at(d, r"^\.(data|binaryData)\.") and drops_last_finalizer(d) and all(place[1:] == ("", None) for place in d.places)
 
 
+def status_gets_the_defaults_of_the_stored_type(d):
+    """Kubernetes sets the default of ipMode by the type in the body of a Service's status, which it then ignores."""
+    if subresource_of(d) != "status" or not d.ours.is_success or not only_refused_for(d.theirs, r"\]\.ipMode$"):
+        return False
+    is_missed = {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"}
+    return is_missed and trees.get(d.before, "spec", "type") == "LoadBalancer" and trees.get(sent_content(d), "spec", "type") != "LoadBalancer"
+
+
 def node_port_of_an_external_name_is_allocated(d):
     """When the type changes, Kubernetes takes any such number as allocated, even 22 or that of another Service."""
     if trees.get(d.before, "spec", "type") != "ExternalName" or not d.theirs.is_success or not only_refused_for(d.ours, r"\]\.nodePort$"):
