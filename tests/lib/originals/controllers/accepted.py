@@ -4,7 +4,7 @@ import collections
 import math
 import re
 
-from pods import is_active, is_deleted, is_ended, is_ready
+from pods import is_active, is_deleted, is_ended, is_ready, is_running
 from view import differences, dig, node_of, text_of
 
 BUDGET = "PodDisruptionBudget web"
@@ -141,6 +141,19 @@ def lone_replica_set_spreads(ours, theirs):
     only_they_keep = [pod for pod in remaining_pods(theirs) if dig(pod, "status.podIP", "") not in our_addresses]
     nodes = [dig(pod, "spec.nodeName") for pod in ours.values() if pod["kind"] == "Pod"]
     return only_they_keep and all(nodes.count(dig(pod, "spec.nodeName")) > 1 for pod in only_they_keep)
+
+
+def summarize_pods(items):
+    return sorted((pod["spec"]["containers"][0]["image"], pod["status"]["phase"], is_ready(pod), is_deleted(pod))
+                  for pod in items.values() if pod["kind"] == "Pod")
+
+
+def rollout_shrinks_in_one_step(ours, theirs, before):
+    """Kubernetes gives up unready and ready pods in two writes. Between them, its ReplicaSet may count the pods of each node again."""
+    if "Deployment web" not in ours or not differ_only_in(ours, theirs, "Pod ", "Endpoint") or summarize_pods(ours) != summarize_pods(theirs):
+        return False
+    earlier, left = (collections.Counter(is_ready(pod) for pod in remaining_pods(items) if is_running(pod)) for items in (before, ours))
+    return left[True] < earlier[True] and left[False] < earlier[False]
 
 
 def progress_of(items):
@@ -322,7 +335,7 @@ DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, taken_
                pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes, recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice,
                quick_rollback_is_progress, budget_follows_the_scale, budget_misses_its_controller]
 DIVERGENCES_WITH_HISTORY = [replacement_is_no_progress, budget_loses_a_relabeled_pod, stopped_pod_fails_no_job, job_reports_during_a_back_off,
-                            taint_disrupts_no_terminating_pod]
+                            taint_disrupts_no_terminating_pod, rollout_shrinks_in_one_step]
 
 
 def explain(ours, theirs, before):

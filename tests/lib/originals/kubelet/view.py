@@ -18,8 +18,8 @@ OWN_WORDS = ("Completed", "Error", "OOMKilled")  # With these reasons the messag
 
 def neutral(twin, text):
     text = text.replace(twin.node, "NODE").replace(twin.pod["metadata"].get("uid", "UID"), "UID")
-    for address in twin.addresses - {ADDRESS}:
-        text = re.sub(rf"{re.escape(address)}\b", "POD-IP", text)
+    for address in sorted(twin.addresses - {ADDRESS}, key=len, reverse=True):
+        text = text.replace(address, "POD-IP")  # A variable may put digits behind it.
     for pattern, name in VARYING:
         text = pattern.sub(name, text)
     return text
