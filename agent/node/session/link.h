@@ -29,7 +29,7 @@ struct link_maker {
 	 * follows. */
 	bool (*send)(struct link *l, const Tripod__V1__AgentMessage *message);
 	/* orderly: waits until queued messages are sent. Otherwise closes at once, so that an
-	 * unresponsive master cannot delay the agent. */
+	 * unresponsive master cannot delay the agent. A further call has no effect. */
 	void (*close)(struct link *l, bool orderly);
 	/* Of the master's machine. On an idle link it is asked after each second of silence. */
 	struct tcp_silence (*silence)(const struct link *l);

@@ -200,7 +200,8 @@ static void on_later(struct loop_later *later)
 
 static void fake_link_close(struct link *l, bool orderly)
 {
-	CHECK(!l->closing);
+	if (l->closing)
+		return;
 	l->closing = true;
 	fake_record(l->fake, orderly ? "close" : "abort");
 	loop_later(l->fake->loop, &l->down, on_later);
