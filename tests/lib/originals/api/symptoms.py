@@ -410,6 +410,13 @@ def emptied_map_stays_for_its_owner(d):
     return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
 
 
+def holds_only_nulls(d, path):
+    """Whether Kubernetes makes nulls of the maps in this object, or of the metadata of an embedded object, and so keeps it for its owner."""
+    is_owned = any(owners.spell(field) == path for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager))
+    members = [member for value in values_at(d.before, path) for member in value.values()]
+    return is_owned and (path == ".spec.inner.metadata" or all(isinstance(member, dict) for member in members))
+
+
 def apply_leaves_no_husk(d):
     """An object whose last field an apply gives up is removed. Kubernetes may keep its zeros, or make it a null and refuse that."""
     if not is_apply(d) or not d.before or not d.ours.is_success:
@@ -417,9 +424,8 @@ def apply_leaves_no_husk(d):
     if d.kind.is_custom and d.places == [(".spec.inner.metadata", ABSENT, {})]:  # In an embedded object, that null becomes empty.
         return any(values_at(d.before, "spec.inner.metadata")) and not values_at(d.request.body, "spec.inner.metadata")
     if d.level == "object":
-        # An empty one stays there only if another manager owns it.
-        owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
-        return all(ours == ABSENT and (is_husk(theirs) or (theirs == {} and path in owned)) and is_given_up(d, path) for path, ours, theirs in d.places)
+        return all(ours == ABSENT and (is_husk(theirs) or (theirs == {} and holds_only_nulls(d, path))) and is_given_up(d, path)
+                   for path, ours, theirs in d.places)
     fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
     return '"null"' in d.theirs.message and all(values_at(d.before, field) and is_given_up(d, field) for field in fields)
 
@@ -618,8 +624,9 @@ def external_name_has_no_cluster_ips(d):
 def last_answer_has_the_stored_form(d):
     """If a write drops the last finalizer, Kubernetes stores nothing, and so repeats an empty list that it would store as null,
     or a field that the storage version lacks."""
+    is_gone = drops_last_finalizer(d) and not trees.get(d.theirs.content, "metadata", "finalizers")
     if d.kind.is_custom:
-        return only_at(d, r"^\.spec\.newer$") and drops_last_finalizer(d) and d.places[0][1] == ABSENT
+        return only_at(d, r"^\.spec\.newer$") and is_gone and d.places[0][1] == ABSENT
     return d.level == "object" and drops_last_finalizer(d) and all((ours, theirs) == (None, []) for _, ours, theirs in d.places)
 
 
@@ -633,7 +640,8 @@ def status_gets_the_defaults_of_the_stored_type(d):
     if subresource_of(d) != "status" or not d.ours.is_success or not only_refused_for(d.theirs, r"\]\.ipMode$"):
         return False
     is_missed = {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"}
-    return is_missed and trees.get(d.before, "spec", "type") == "LoadBalancer" and trees.get(sent_content(d), "spec", "type") != "LoadBalancer"
+    has_default = set(values_at(d.ours.content, "status.loadBalancer.ingress.ipMode")) >= {"VIP"}
+    return is_missed and has_default and trees.get(d.before, "spec", "type") == "LoadBalancer" and trees.get(sent_content(d), "spec", "type") != "LoadBalancer"
 
 
 def node_port_of_an_external_name_is_allocated(d):

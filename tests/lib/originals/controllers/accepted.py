@@ -95,7 +95,7 @@ def unready_old_pods_are_replaced(ours, theirs):
     return waiting and are_replaced and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *waiting)
 
 
-def taken_name_stops_no_other_ordinal(ours, theirs):
+def taken_name_stops_no_other_ordinal(ours, theirs, before):
     """While an orphan holds the name of a pod, a Parallel StatefulSet of Kubernetes neglects the ordinals of later batches."""
     spec = dig(ours.get("StatefulSet web"), "spec", {})
     if spec.get("podManagementPolicy") != "Parallel":
@@ -104,7 +104,8 @@ def taken_name_stops_no_other_ordinal(ours, theirs):
     if not all(key in ours for key in pods):
         return False
     orphans = [ordinal_of(key) for key in pods if not ours[key]["metadata"].get("ownerReferences")]
-    later = [key for key in ours if key.startswith(("Pod ", "PersistentVolumeClaim ")) and orphans and ordinal_of(key) > orphans[0]]
+    neglected = [key for key in ours if key.startswith(("Pod ", "PersistentVolumeClaim ")) and theirs.get(key) == before.get(key)]
+    later = [key for key in neglected if orphans and orphans[0] < ordinal_of(key) <= ordinal_of(pods[-1])]
     return later and differ_only_in(ours, theirs, "StatefulSet web.status", "ControllerRevision ", *later)
 
 
@@ -151,6 +152,8 @@ def summarize_pods(items):
 def rollout_shrinks_in_one_step(ours, theirs, before):
     """Kubernetes gives up unready and ready pods in two writes. Between them, its ReplicaSet may count the pods of each node again."""
     if "Deployment web" not in ours or not differ_only_in(ours, theirs, "Pod ", "Endpoint") or summarize_pods(ours) != summarize_pods(theirs):
+        return False
+    if differ_only_in(ours, theirs, "Endpoint"):
         return False
     earlier, left = (collections.Counter(is_ready(pod) for pod in remaining_pods(items) if is_running(pod)) for items in (before, ours))
     return left[True] < earlier[True] and left[False] < earlier[False]
@@ -257,7 +260,7 @@ def budget_loses_a_relabeled_pod(ours, theirs, before):
 def budget_misses_its_controller(ours, theirs):
     """Kubernetes misses the deletion of a controller whose pods are all terminating. Neither allows an eviction."""
     conditions = dig(ours.get(BUDGET), "status.conditions", [])
-    are_ending = all(is_deleted(item) for key, item in ours.items() if item["kind"] == "Pod" or key in WORKLOADS)
+    are_ending = count_selected(ours) and all(is_deleted(item) for key, item in ours.items() if item["kind"] == "Pod" or key in WORKLOADS)
     return (are_ending and [c["reason"] for c in conditions] == ["SyncFailed"]
             and differ_only_in(ours, theirs, f"{BUDGET}.status.conditions[0].reason", f"{BUDGET}.status.conditions[0].message"))
 
@@ -278,8 +281,9 @@ def job_reports_during_a_back_off(ours, theirs, before):
     if [path for path, _, _ in differences(ours, theirs)] == ["Job web.status.active"]:
         return "active" not in original and status.get("failed") and status["active"] == len(remaining_pods(ours)) < ours["Job web"]["spec"]["parallelism"]
     has_failure = status.get("failed", 0) > earlier.get("failed", 0)
-    others = [path for path, _, _ in differences(ours, theirs) if not path.startswith("Job web.status") and not path.endswith(".finalizers")]
-    return original == earlier and has_failure and status["ready"] > 0 and not others
+    released = [f"{key}.metadata.finalizers" for key, pod in ours.items() if pod["kind"] == "Pod" and not is_active(pod)]
+    is_right = status.get("conditions") == earlier.get("conditions") and status.get("active") == len(remaining_pods(ours))
+    return original == earlier and has_failure and is_right and status["ready"] > 0 and differ_only_in(ours, theirs, "Job web.status", *released)
 
 
 def endpoint_texts(items, ignored_addresses=()):
@@ -330,12 +334,12 @@ def taint_disrupts_no_terminating_pod(ours, theirs, before):
     return has_fewer and was_terminating and sorted(map(without_condition_of_taint, ours.values())) == sorted(map(without_condition_of_taint, theirs.values()))
 
 
-DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, taken_name_stops_no_other_ordinal, deleted_set_gets_no_revision,
+DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision,
                adopted_daemon_is_outdated, lone_replica_set_spreads, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
                pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes, recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice,
                quick_rollback_is_progress, budget_follows_the_scale, budget_misses_its_controller]
 DIVERGENCES_WITH_HISTORY = [replacement_is_no_progress, budget_loses_a_relabeled_pod, stopped_pod_fails_no_job, job_reports_during_a_back_off,
-                            taint_disrupts_no_terminating_pod, rollout_shrinks_in_one_step]
+                            taint_disrupts_no_terminating_pod, rollout_shrinks_in_one_step, taken_name_stops_no_other_ordinal]
 
 
 def explain(ours, theirs, before):
