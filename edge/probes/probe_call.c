@@ -191,6 +191,7 @@ static void on_response_end(struct http_request *r, const struct err *e)
 	if (c->peer.url.tls && is_hook(c) && !r->opened && e != NULL && e->code == ERR_PROTOCOL) {
 		c->fallback = true;
 		c->peer.url.tls = false;
+		c->peer.url.authorization = NULL; /* It was meant for TLS. */
 	} else if (c->http == HTTP_READING && e != NULL) {
 		judge_broken_body(c, e->message);
 	} else if (c->http == HTTP_READING) {

@@ -209,9 +209,10 @@ static void follow_commit(struct write_run *w, struct write_run *ahead)
 	}
 }
 
+/* Only the first may overtake its user's other work, since those that commit nothing end no turn. */
 static void wake_followers(struct list *followers)
 {
-	while (!list_empty(followers)) {
+	for (size_t woken = 0; !list_empty(followers); woken++) {
 		struct write_run *w = container_of(list_first(followers), struct write_run, link);
 		struct write_run *ahead = find_committing(w);
 
@@ -220,7 +221,7 @@ static void wake_followers(struct list *followers)
 			return;
 		}
 		list_remove(&w->link);
-		if (w->turn == TURN_MISSED) {
+		if (w->turn == TURN_MISSED && woken == 0) {
 			flow_run_now(w->r, &w->step, resume_rounds);
 		} else {
 			w->turn = TURN_OFFERED;
@@ -448,9 +449,9 @@ static struct err *read_old(struct write_run *w, bool *ret_due)
 	struct store_kv *kv = store_get_now(api_store(r->server), BYTES_STR(w->key), NULL);
 	struct err *e;
 
+	/* The conversions of a lost round would only count towards their limit. */
 	if (kv != NULL && kv->mod_revision != r->old_revision)
-		r->versions =
-			NULL; /* Those of a lost round would only count towards their limit. */
+		r->versions = NULL;
 	*ret_due = false;
 	r->old = value_null();
 	r->old_revision = 0;

@@ -27,7 +27,8 @@ struct conversion {
 	size_t count;
 	/* Called once, not inside conversion_begin. Takes ownership of e. */
 	void (*done)(struct conversion *c, struct err *e);
-	/* Private to convert.c. */
+	bool is_refused; /* A result: the error is in the webhook's answer, not in the call. */
+	/* Private to conversion_calls.c. */
 	struct converter *converter;
 	struct fair_item place;
 	struct request_later later;

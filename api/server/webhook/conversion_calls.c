@@ -316,6 +316,7 @@ static void on_response(void *data, int status, struct bytes body, struct err *e
 		fail_all(c, e);
 	} else {
 		e = read_answer(c, body);
+		c->is_refused = e != NULL;
 		if (e != NULL)
 			finish_conversion(c, e);
 		else

@@ -18,7 +18,7 @@ struct known_version {
 	struct store_kv *kv;
 	struct conversion conversion;
 	const char *wrong; /* Why the conversion failed; NULL: it did not, or has not been tried. */
-	bool is_optional;  /* The webhook may have dropped a version that is not served. */
+	bool is_served;    /* If not, the webhook may have dropped the version. */
 	void (*done)(void *data, struct err *e);
 	void *data;
 };
@@ -28,6 +28,11 @@ static struct err first = ERR_STATIC(ERR_UNAVAILABLE, "the object is to be conve
 bool conversion_is_first(const struct err *e)
 {
 	return e == &first;
+}
+
+static bool is_dropped(const struct known_version *known)
+{
+	return !known->is_served && known->conversion.is_refused;
 }
 
 static struct bytes write_json(struct api_request *r, struct type t, const struct value *object)
@@ -77,7 +82,7 @@ struct err *conversion_find(struct api_request *r, struct type from, struct type
 			break;
 	}
 	if (known != NULL && known->wrong != NULL)
-		return err_new(known->is_optional ? ERR_NOT_FOUND : ERR_INTERNAL, "%s",
+		return err_new(is_dropped(known) ? ERR_NOT_FOUND : ERR_INTERNAL, "%s",
 			       known->wrong);
 	if (known != NULL) {
 		TRY(custom_read_stored(r->a, to.schema->custom, known->to, object));
@@ -92,7 +97,7 @@ struct err *conversion_find(struct api_request *r, struct type from, struct type
 	known->key = key;
 	known->from = write_json(r, from, object);
 	known->api_version = arena_strdup(r->a, version);
-	known->is_optional = !to.schema->custom->is_served;
+	known->is_served = to.schema->custom->is_served;
 	r->versions = known;
 	return &first;
 }
@@ -107,7 +112,7 @@ static void on_converted(struct conversion *c, struct err *e)
 	else
 		known->wrong = arena_strdup(c->r->a, e->message);
 	store_kv_unref(known->kv);
-	if (known->is_optional) {
+	if (is_dropped(known)) {
 		err_free(e);
 		e = NULL;
 	}
