@@ -29,7 +29,7 @@ static struct pod_worker *worker_of(const struct container_start *s)
 	return s->c->worker;
 }
 
-static struct pod_images *own_store(const struct pod_worker *w)
+static struct pod_images *container_store(const struct pod_worker *w)
 {
 	const struct pods_config *config = &w->pods->config;
 
@@ -40,7 +40,7 @@ static struct pod_images *own_store(const struct pod_worker *w)
 static struct pod_images *choose_store(const struct container_start *s,
 				       const struct pod_image_request *r)
 {
-	return r == &s->image ? own_store(worker_of(s)) : worker_of(s)->pods->config.images;
+	return r == &s->image ? container_store(worker_of(s)) : worker_of(s)->pods->config.images;
 }
 
 static void request_image(struct container_start *s, struct pod_image_request *r)
@@ -293,7 +293,7 @@ void container_look_for_image(struct container_run *run)
 {
 	struct pod_worker *w = run->worker;
 	const struct value *spec = pod_worker_container(run)->spec;
-	struct pod_images *store = own_store(w);
+	struct pod_images *store = container_store(w);
 	struct image_look *look;
 
 	if (!run->awaits_image || run->look != NULL)
@@ -322,5 +322,5 @@ void container_look_cancel(struct container_run *run)
 		return;
 	look->run = NULL;
 	run->look = NULL;
-	own_store(run->worker)->ops->cancel(own_store(run->worker), &look->request);
+	container_store(run->worker)->ops->cancel(container_store(run->worker), &look->request);
 }

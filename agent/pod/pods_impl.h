@@ -111,7 +111,7 @@ struct container_run {
 	struct runtime_watch watch;
 	struct container_probe probes[PROBE_KINDS];
 	const struct cause *pull_cause; /* Of the last failed pull; NULL = not known. */
-	bool awaits_image; /* That pull was of its own image, which no look has found since. */
+	bool awaits_image;       /* Its own image failed to pull, and has not arrived since. */
 	struct image_look *look; /* In progress; NULL = none. */
 	uint32_t oom_kills;      /* Instances that ended so, since the agent started. */
 };

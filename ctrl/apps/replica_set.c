@@ -399,8 +399,8 @@ static void enqueue_controllers_of_node(struct enqueue *e, const struct cache_ro
 }
 
 /*
- * A quota can refuse the successor of a lost Pod for minutes, until that Pod is evicted, and nothing
- * wakes the key when there is room again.
+ * A quota can refuse the successor of a lost Pod for minutes, until that Pod is evicted. Quotas are
+ * not watched, so only a retry notices that there is room again.
  */
 #define RETRY_MS_MAX (60 * 1000)
 

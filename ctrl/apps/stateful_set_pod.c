@@ -85,8 +85,8 @@ void stateful_create(struct stateful *s, int64_t ordinal)
 		value_set(a, spec, "subdomain", *value_get(s->spec, "serviceName"));
 	stateful_add_volumes(s, spec, ordinal);
 	op = plan_create(s->rc->plan, kind_resource(KIND_POD), kind_message(KIND_POD), &pod);
-	op->alone =
-		s->parallel && cache_get(reconcile_kind(s->rc, KIND_POD), s->row->ns, name) != NULL;
+	/* Such a create fails, and must not stop those of other ordinals. */
+	op->alone = s->parallel && stateful_name_is_taken(s, ordinal);
 	op->on_success = (struct plan_op_event){
 		s->about, EVENT_NORMAL, "SuccessfulCreate",
 		arena_printf(a, "create Pod %s in StatefulSet %s successful", name, s->row->name)

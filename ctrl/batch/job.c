@@ -51,7 +51,7 @@ static void finish_job(struct job *j)
 	    value_count(value_get(j->status, "uncountedTerminatedPods")) > 0)
 		return;
 	set_condition(j, failed ? "Failed" : "Complete", "True", j->end.reason, j->end.message);
-	/* A suspension has removed it. A finished Job needs it, unless it had nothing to do. */
+	/* A suspension removes startTime. A finished Job needs one, unless completions is 0. */
 	if (value_get(j->status, "startTime") == NULL && j->completions != 0)
 		set_start_time(j);
 	if (failed) {

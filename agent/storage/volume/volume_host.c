@@ -67,7 +67,7 @@ static int mount_without_swap(const char *path, const char *options)
 
 struct err *host_make_empty_dir(const char *path)
 {
-	/* It gets its name last, since a kill inside dir_make leaves what the umask allows. */
+	/* Renamed last, so that a killed agent leaves no directory with the umask's mode. */
 	scoped_free char *fresh = mem_printf("%s.new", path);
 	struct stat st;
 

@@ -51,7 +51,7 @@ struct custom {
 	uint64_t look;                 /* Changes when objects may be presented differently. */
 	/* The definition is being deleted: no objects may be created. */
 	bool terminating;
-	bool is_served; /* Other versions are only compiled because managedFields names them. */
+	bool is_served; /* False: only for conversions of managedFields, never for requests. */
 	/* Only with CUSTOM_HEAD. Changes when the kind's OpenAPI document changes. */
 	char published[DOCUMENT_HASH_SIZE];
 };

@@ -40,7 +40,7 @@
 #include "api/server/webhook/conversion.h"
 #include "base/limits.h"
 
-#define ROUNDS_MAX    256
+#define ROUNDS_MAX    256  /* Enough for many writers of one object on several masters. */
 #define AWAIT_MS      1500 /* For r->awaited_key, */
 #define AWAIT_STEP_MS 20   /* and between two looks. */
 /*
@@ -209,7 +209,7 @@ static void follow_commit(struct write_run *w, struct write_run *ahead)
 	}
 }
 
-/* Only the first may overtake its user's other work, since those that commit nothing end no turn. */
+/* Only the first follower may skip flow control, or many that commit nothing could run in a row. */
 static void wake_followers(struct list *followers)
 {
 	for (size_t woken = 0; !list_empty(followers); woken++) {
