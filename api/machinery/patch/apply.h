@@ -67,7 +67,7 @@ struct value apply_merge(struct arena *a, struct type t, const struct value *liv
 /*
  * A copy of the object without the fields of the set; shares no containers with it. Containers that
  * become empty are removed too, or with `mark_emptied` set to null, which counts as a set field
- * (pruning must distinguish them from fields to be removed).
+ * (pruning must distinguish them from fields to be removed). As in Kubernetes, their parents stay.
  */
 struct value apply_remove(struct arena *a, struct type t, const struct value *object,
 			  const struct field_set *set, bool mark_emptied);

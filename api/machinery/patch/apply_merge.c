@@ -175,16 +175,18 @@ struct removal {
 	bool mark_emptied;
 };
 
-/* *ret_nothing: all content was removed. */
+/* *ret_nothing: all content was removed. A member that has only been emptied counts as content. */
 static struct value remove_fields(const struct removal *r, const struct apply_schema *p,
 				  const struct value *v, const struct field_set *set,
 				  bool *ret_nothing);
 
 static struct value remove_from_members(const struct removal *r, const struct apply_schema *p,
-					const struct value *v, const struct field_set *set)
+					const struct value *v, const struct field_set *set,
+					bool *ret_nothing)
 {
 	struct value out = value_object();
 
+	*ret_nothing = true;
 	value_reserve(r->arena, &out, v->len);
 	for (uint32_t i = 0; i < value_member_count(v); i++) {
 		const struct member *m = value_member_at(v, i);
@@ -197,6 +199,7 @@ static struct value remove_from_members(const struct removal *r, const struct ap
 
 		if (item != NULL && item->member)
 			continue;
+		*ret_nothing = false;
 		if (item != NULL && apply_schema_of_member(p, m, &inner, &named))
 			child = remove_fields(r, &inner, &m->value, item->below, &nothing);
 		else
@@ -242,11 +245,10 @@ static struct value remove_fields(const struct removal *r, const struct apply_sc
 	*ret_nothing = false;
 	if (!p->atomic && v->type == VALUE_OBJECT &&
 	    (p->form == APPLY_STRUCT || p->form == APPLY_MAP || p->form == APPLY_ANY))
-		out = remove_from_members(r, p, v, set);
-	else if (!p->atomic && v->type == VALUE_LIST && p->form == APPLY_LIST)
-		out = remove_from_items(r, p, v, set);
-	else
+		return remove_from_members(r, p, v, set, ret_nothing);
+	if (p->atomic || v->type != VALUE_LIST || p->form != APPLY_LIST)
 		return value_copy(r->arena, v);
+	out = remove_from_items(r, p, v, set);
 	*ret_nothing = out.len == 0;
 	return out;
 }
@@ -256,8 +258,9 @@ struct value apply_remove(struct arena *a, struct type t, const struct value *ob
 {
 	const struct removal r = { .arena = a, .mark_emptied = mark_emptied };
 	struct apply_schema p = apply_schema_of_object(t);
+	bool nothing;
 
-	return remove_from_members(&r, &p, object, set);
+	return remove_from_members(&r, &p, object, set, &nothing);
 }
 
 /* ---- field sets with parents ---- */

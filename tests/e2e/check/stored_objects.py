@@ -148,6 +148,13 @@ def check_owners():
     fields = owned(service.apply(spec={"ports": [{"port": 1}]}), "patcher")[0]["f:spec"]
     check("map_that_defaults_refill_keeps_its_owner", fields.get("f:sessionAffinityConfig") == {".": {}, "f:clientIP": {}}, fields)
 
+    thing = create("stored.test/v1", "Thing")
+    must(thing.patch("?fieldManager=patcher", spec={"map": {"a": "b"}}))
+    must(thing.apply(spec={"map": {"a": "c"}}))
+    emptied = thing.apply()
+    stores("parent_of_an_emptied_map_stays", emptied, "spec", {})
+    check("parent_of_an_emptied_map_keeps_its_owner", owned(emptied, "patcher") == [{"f:spec": {}}], emptied.body)
+
     runtime = api.request("POST", "/apis/node.k8s.io/v1/runtimeclasses?fieldManager=user", {"metadata": {"name": "zero"}, "handler": "0"})
     check("text_0_is_owned", owned(runtime) == [{"f:handler": {}}], runtime.body)
     revision = api.request("POST", "/apis/apps/v1/namespaces/default/controllerrevisions?fieldManager=user", {"metadata": {"name": "a"}, "data": {}})
