@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The accepted differences from kube-controller-manager 1.34, each with its reason."""
 import collections
+import json
 import math
 import re
 
@@ -149,11 +150,22 @@ def summarize_pods(items):
                   for pod in items.values() if pod["kind"] == "Pod")
 
 
+def summarize_endpoints(items):
+    """Each with the state of the pod that has its address, in place of that pod's identity."""
+    pods = {dig(pod, "status.podIP"): summarize_pods({key: pod}) for key, pod in items.items() if pod["kind"] == "Pod"}
+    slices = [item for item in items.values() if item["kind"] == "EndpointSlice"]
+    subsets = [subset for item in items.values() if item["kind"] == "Endpoints" for subset in item.get("subsets", [])]
+    sliced = [(item.get("ports"), end["conditions"], pods.get(end["addresses"][0])) for item in slices for end in item.get("endpoints", [])]
+    listed = [(subset.get("ports"), state, pods.get(end["ip"])) for subset in subsets
+              for state in ("addresses", "notReadyAddresses") for end in subset.get(state, [])]
+    return sorted(map(text_of, sliced + listed))
+
+
 def rollout_shrinks_in_one_step(ours, theirs, before):
     """Kubernetes gives up unready and ready pods in two writes. Between them, its ReplicaSet may count the pods of each node again."""
     if "Deployment web" not in ours or not differ_only_in(ours, theirs, "Pod ", "Endpoint") or summarize_pods(ours) != summarize_pods(theirs):
         return False
-    if differ_only_in(ours, theirs, "Endpoint"):
+    if differ_only_in(ours, theirs, "Endpoint") or summarize_endpoints(ours) != summarize_endpoints(theirs):
         return False
     earlier, left = (collections.Counter(is_ready(pod) for pod in remaining_pods(items) if is_running(pod)) for items in (before, ours))
     return left[True] < earlier[True] and left[False] < earlier[False]
@@ -320,18 +332,18 @@ def next_node_has_a_terminating_daemon(ours, theirs):
     return is_updating and any(map(is_deleted, ours.values())) and daemons_with_neighbours(ours) == daemons_with_neighbours(theirs)
 
 
-def without_condition_of_taint(item):
-    if item["kind"] != "Pod" or not is_deleted(item):
-        return text_of(item)
-    conditions = [c for c in item["status"].get("conditions", []) if c.get("reason") != "DeletionByTaintManager"]
-    return text_of(item | {"status": item["status"] | {"conditions": conditions}})
+def without_condition_of_taint(text):
+    item = json.loads(text)
+    conditions = [c for c in dig(item, "status.conditions", []) if c.get("reason") != "DeletionByTaintManager"]
+    return text_of(item | {"status": item.get("status", {}) | {"conditions": conditions}})
 
 
 def taint_disrupts_no_terminating_pod(ours, theirs, before):
     """Kubernetes names a new taint as the cause of an earlier deletion. Tripod leaves such a pod as it is."""
-    has_fewer = text_of(ours).count("DeletionByTaintManager") < text_of(theirs).count("DeletionByTaintManager")
-    was_terminating = any(item["kind"] == "Pod" and is_deleted(item) for item in before.values())
-    return has_fewer and was_terminating and sorted(map(without_condition_of_taint, ours.values())) == sorted(map(without_condition_of_taint, theirs.values()))
+    our, their = (collections.Counter(map(text_of, items.values())) for items in (ours, theirs))
+    terminating = collections.Counter(text_of(item) for item in before.values() if item["kind"] == "Pod" and is_deleted(item))
+    spared, marked = (sorted(map(without_condition_of_taint, only.elements())) for only in (our - their, their - our))
+    return spared and spared == marked and our - their <= terminating and "DeletionByTaintManager" not in "".join(our - their)
 
 
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision,
