@@ -148,7 +148,7 @@ def check_owners():
     fields = owned(service.apply(spec={"ports": [{"port": 1}]}), "patcher")[0]["f:spec"]
     check("map_that_defaults_refill_keeps_its_owner", fields.get("f:sessionAffinityConfig") == {".": {}, "f:clientIP": {}}, fields)
 
-    thing = create("stored.test/v1", "Thing")
+    thing = create("stored.test/v1", "Thing", metadata={"labels": {"a": "b"}})
     must(thing.patch("?fieldManager=patcher", spec={"map": {"a": "b"}}))
     must(thing.apply(spec={"map": {"a": "c"}}))
     emptied = thing.apply()
