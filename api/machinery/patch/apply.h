@@ -66,11 +66,14 @@ struct value apply_merge(struct arena *a, struct type t, const struct value *liv
 			 const struct value *applied);
 /*
  * A copy of the object without the fields of the set; shares no containers with it. Containers that
- * become empty are removed too, or with `mark_emptied` set to null, which counts as a set field
- * (pruning must distinguish them from fields to be removed). As in Kubernetes, their parents stay.
+ * become empty are set to null, which counts as a set field (pruning must distinguish them from
+ * fields to be removed).
  */
 struct value apply_remove(struct arena *a, struct type t, const struct value *object,
-			  const struct field_set *set, bool mark_emptied);
+			  const struct field_set *set);
+/* The same, but containers that become empty are removed too, unless they are members of `kept`. */
+struct value apply_prune(struct arena *a, struct type t, const struct value *object,
+			 const struct field_set *removed, const struct field_set *kept);
 /* The set, plus the declared fields that are parents of its members. */
 const struct field_set *apply_with_parents(struct arena *a, struct type t,
 					   const struct field_set *set);

@@ -175,23 +175,32 @@ struct removal {
 	bool mark_emptied;
 };
 
-/* *ret_nothing: all content was removed. A member that has only been emptied counts as content. */
+/* What `removed` and `kept` of apply_prune() have for the content of one value. */
+struct selection {
+	const struct field_set *removed, *kept;
+};
+
+static struct selection select_below(const struct field_set_item *removed,
+				     const struct field_set_item *kept)
+{
+	return (struct selection){ removed->below, kept != NULL ? kept->below : NULL };
+}
+
+/* *ret_nothing: all content was removed. */
 static struct value remove_fields(const struct removal *r, const struct apply_schema *p,
-				  const struct value *v, const struct field_set *set,
-				  bool *ret_nothing);
+				  const struct value *v, struct selection s, bool *ret_nothing);
 
 static struct value remove_from_members(const struct removal *r, const struct apply_schema *p,
-					const struct value *v, const struct field_set *set,
-					bool *ret_nothing)
+					const struct value *v, struct selection s)
 {
 	struct value out = value_object();
 
-	*ret_nothing = true;
 	value_reserve(r->arena, &out, v->len);
 	for (uint32_t i = 0; i < value_member_count(v); i++) {
 		const struct member *m = value_member_at(v, i);
 		struct path_element e = path_field(member_key(m));
-		const struct field_set_item *item = field_set_find(set, &e);
+		const struct field_set_item *item = field_set_find(s.removed, &e);
+		const struct field_set_item *kept = field_set_find(s.kept, &e);
 		bool nothing = false;
 		struct value child;
 		struct apply_schema inner;
@@ -199,20 +208,21 @@ static struct value remove_from_members(const struct removal *r, const struct ap
 
 		if (item != NULL && item->member)
 			continue;
-		*ret_nothing = false;
 		if (item != NULL && apply_schema_of_member(p, m, &inner, &named))
-			child = remove_fields(r, &inner, &m->value, item->below, &nothing);
+			child = remove_fields(r, &inner, &m->value, select_below(item, kept),
+					      &nothing);
 		else
 			child = value_copy(r->arena, &m->value);
-		if (!nothing || r->mark_emptied)
-			value_add_member(r->arena, &out, member_key(m), m->slot,
-					 nothing ? value_null() : child);
+		if (!nothing || (kept != NULL && kept->member))
+			value_add_member(r->arena, &out, member_key(m), m->slot, child);
+		else if (r->mark_emptied)
+			value_add_member(r->arena, &out, member_key(m), m->slot, value_null());
 	}
 	return out;
 }
 
 static struct value remove_from_items(const struct removal *r, const struct apply_schema *p,
-				      const struct value *v, const struct field_set *set)
+				      const struct value *v, struct selection s)
 {
 	struct value out = value_list();
 	struct apply_schema inner = apply_schema_of_element(p);
@@ -225,42 +235,51 @@ static struct value remove_from_items(const struct removal *r, const struct appl
 		bool nothing;
 
 		if (apply_item_element(r->arena, p, value_item(v, i), &e, &why))
-			item = field_set_find(set, &e);
+			item = field_set_find(s.removed, &e);
 		if (item == NULL)
 			value_append(r->arena, &out, value_copy(r->arena, value_item(v, i)));
 		else if (!item->member)
-			value_append(
-				r->arena, &out,
-				remove_fields(r, &inner, value_item(v, i), item->below, &nothing));
+			value_append(r->arena, &out,
+				     remove_fields(r, &inner, value_item(v, i),
+						   select_below(item, field_set_find(s.kept, &e)),
+						   &nothing));
 	}
 	return out;
 }
 
 static struct value remove_fields(const struct removal *r, const struct apply_schema *p,
-				  const struct value *v, const struct field_set *set,
-				  bool *ret_nothing)
+				  const struct value *v, struct selection s, bool *ret_nothing)
 {
 	struct value out;
 
 	*ret_nothing = false;
 	if (!p->atomic && v->type == VALUE_OBJECT &&
 	    (p->form == APPLY_STRUCT || p->form == APPLY_MAP || p->form == APPLY_ANY))
-		return remove_from_members(r, p, v, set, ret_nothing);
-	if (p->atomic || v->type != VALUE_LIST || p->form != APPLY_LIST)
+		out = remove_from_members(r, p, v, s);
+	else if (!p->atomic && v->type == VALUE_LIST && p->form == APPLY_LIST)
+		out = remove_from_items(r, p, v, s);
+	else
 		return value_copy(r->arena, v);
-	out = remove_from_items(r, p, v, set);
 	*ret_nothing = out.len == 0;
 	return out;
 }
 
 struct value apply_remove(struct arena *a, struct type t, const struct value *object,
-			  const struct field_set *set, bool mark_emptied)
+			  const struct field_set *set)
 {
-	const struct removal r = { .arena = a, .mark_emptied = mark_emptied };
+	const struct removal r = { .arena = a, .mark_emptied = true };
 	struct apply_schema p = apply_schema_of_object(t);
-	bool nothing;
 
-	return remove_from_members(&r, &p, object, set, &nothing);
+	return remove_from_members(&r, &p, object, (struct selection){ .removed = set });
+}
+
+struct value apply_prune(struct arena *a, struct type t, const struct value *object,
+			 const struct field_set *removed, const struct field_set *kept)
+{
+	const struct removal r = { .arena = a };
+	struct apply_schema p = apply_schema_of_object(t);
+
+	return remove_from_members(&r, &p, object, (struct selection){ removed, kept });
 }
 
 /* ---- field sets with parents ---- */

@@ -200,7 +200,7 @@ static const struct field_set *without_staying(const struct apply *p,
 
 	if (removed == NULL || p->live == NULL)
 		return removed;
-	rest = apply_remove(&a, p->type, p->live, removed, false);
+	rest = apply_prune(&a, p->type, p->live, removed, NULL);
 	defaults_apply(&(struct defaults){ .arena = &a }, p->type, &rest);
 	removed = without_emptied(p->arena, removed, apply_field_set(&a, p->type, &rest));
 	return without_emptied(p->arena, removed, applied);
@@ -274,10 +274,28 @@ static const struct field_set *find_lost(const struct apply *p, const struct val
 					 const struct field_set *kept)
 {
 	scoped_arena a = { 0 };
-	struct value pruned = apply_remove(&a, p->type, object, removed, true);
+	struct value pruned = apply_remove(&a, p->type, object, removed);
 	const struct field_set *left = all_fields(&a, p->type, &pruned);
 
 	return field_set_difference(p->arena, field_set_difference(p->arena, whole, kept), left);
+}
+
+/*
+ * Of these, an emptied container stays: an applier owns one because it has asked for it, as in
+ * "selfSigned: {}". Other writers own every container that they have created around a field, and
+ * what is left of those, such as "preStop: {}", is often invalid.
+ */
+static const struct field_set *fields_of_other_appliers(struct arena *a, const struct apply *p)
+{
+	struct field_set *all = ARENA_NEW(a, struct field_set);
+
+	for (size_t i = 0; i < p->entries.count; i++) {
+		const struct managed_entry *e = &p->entries.items[i];
+
+		if (managed_is_apply(e) && !is_writer(p, e))
+			field_set_add_all(a, all, e->set);
+	}
+	return field_set_finish(a, all);
 }
 
 /* Removes from `merged` the fields that the applier owned by `last` and that no entry owns any
@@ -298,8 +316,8 @@ static struct value prune_fields(const struct apply *p, const struct value *merg
 			 apply_with_parents(&a, p->type, field_set_finish(&a, &owned)));
 	/* So do fields that would go with their parent, but that the applier never owned. */
 	lost = find_lost(p, merged, whole, lost, NULL);
-	return apply_remove(p->arena, p->type, merged, field_set_intersection(&a, lost, last),
-			    false);
+	return apply_prune(p->arena, p->type, merged, field_set_intersection(&a, lost, last),
+			   fields_of_other_appliers(&a, p));
 }
 
 /* ---- pruning of an object whose managers use several versions ---- */
@@ -373,7 +391,7 @@ static struct err *restore_owned(const struct apply *p, struct bytes version, st
 				    all_fields(a, merged.type, &pruned->value));
 	lost = field_set_difference(
 		a, lost, apply_with_parents(a, merged.type, field_set_finish(a, &owned)));
-	pruned->value = apply_remove(a, merged.type, &merged.value, lost, true);
+	pruned->value = apply_remove(a, merged.type, &merged.value, lost);
 	return show_in(p, BYTES_STR(first), pruned);
 }
 
@@ -389,7 +407,7 @@ static struct err *prune_converted(const struct apply *p, const struct managed_e
 	TRY(show_in(p, last->api_version, &merged));
 	given_up = apply_with_parents(a, merged.type, last->set);
 	pruned = (struct shown){ merged.type,
-				 apply_remove(a, merged.type, &merged.value, given_up, true) };
+				 apply_remove(a, merged.type, &merged.value, given_up) };
 	value_set_key(a, &seen, last->api_version, value_null());
 	TRY(restore_owned(p, last->api_version, merged, &pruned));
 	for (size_t i = 0; i < p->entries.count; i++) {
@@ -403,8 +421,9 @@ static struct err *prune_converted(const struct apply *p, const struct managed_e
 	}
 	lost = field_set_difference(a, all_fields(a, merged.type, &merged.value),
 				    all_fields(a, merged.type, &pruned.value));
-	merged.value = apply_remove(a, merged.type, &merged.value,
-				    field_set_intersection(a, lost, given_up), false);
+	merged.value = apply_prune(a, merged.type, &merged.value,
+				   field_set_intersection(a, lost, given_up),
+				   fields_of_other_appliers(a, p));
 	TRY(show_in(p, p->writer.api_version, &merged));
 	*object = merged.value;
 	return NULL;

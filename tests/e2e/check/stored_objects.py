@@ -148,12 +148,21 @@ def check_owners():
     fields = owned(service.apply(spec={"ports": [{"port": 1}]}), "patcher")[0]["f:spec"]
     check("map_that_defaults_refill_keeps_its_owner", fields.get("f:sessionAffinityConfig") == {".": {}, "f:clientIP": {}}, fields)
 
-    thing = create("stored.test/v1", "Thing", metadata={"labels": {"a": "b"}})
-    must(thing.patch("?fieldManager=patcher", spec={"map": {"a": "b"}}))
-    must(thing.apply(spec={"map": {"a": "c"}}))
+    thing = create("stored.test/v1", "Thing")
+    must(thing.apply(manager="other", spec={"map": {}}))
+    must(thing.apply(spec={"map": {"a": "b"}}))
     emptied = thing.apply()
-    stores("parent_of_an_emptied_map_stays", emptied, "spec", {})
-    check("parent_of_an_emptied_map_keeps_its_owner", owned(emptied, "patcher") == [{"f:spec": {}}], emptied.body)
+    stores("emptied_map_of_another_applier_stays", emptied, "spec", {"map": {}})
+    check("emptied_map_keeps_that_applier", owned(emptied, "other") == [{"f:spec": {"f:map": {}}}], emptied.body)
+
+    def with_hook(*command):
+        lifecycle = {"lifecycle": {"preStop": {"exec": {"command": command}}}} if command else {}
+        return {"spec": {"containers": [{**CONTAINER, **lifecycle}]}}
+
+    template = create("v1", "PodTemplate", template=with_hook())
+    must(template.patch("?fieldManager=patcher", template=with_hook("a")))
+    must(template.apply(template=with_hook("b")))
+    stores("emptied_maps_of_an_updater_go", template.apply(template=with_hook()), "template.spec.containers.0.lifecycle", None)
 
     runtime = api.request("POST", "/apis/node.k8s.io/v1/runtimeclasses?fieldManager=user", {"metadata": {"name": "zero"}, "handler": "0"})
     check("text_0_is_owned", owned(runtime) == [{"f:handler": {}}], runtime.body)

@@ -195,12 +195,12 @@ TEST(apply, merging_and_removing)
 		BYTES_STR("{\"f:hostNetwork\":{},\"f:containers\":{\"k:{\\\"name\\\":\\\"c\\\"}\":{"
 			  "\"f:image\":{}}},\"f:volumes\":{}}"),
 		&set));
-	got = apply_remove(&a, t, &got, set, false);
+	got = apply_prune(&a, t, &got, set, NULL);
 	CHECK_STR(print_json(&a, &got), "{\"containers\":[{\"name\":\"c\",\"command\":[\"c\"]}],"
 					"\"nodeSelector\":{\"b\":\"2\"},\"nodeName\":\"n\"}");
 	CHECK_OK(field_set_parse(
 		&a, BYTES_STR("{\"f:containers\":{\"k:{\\\"name\\\":\\\"c\\\"}\":{}}}"), &set));
-	got = apply_remove(&a, t, &got, set, false);
+	got = apply_prune(&a, t, &got, set, NULL);
 	CHECK_STR(print_json(&a, &got), "{\"nodeSelector\":{\"b\":\"2\"},\"nodeName\":\"n\"}");
 }
 

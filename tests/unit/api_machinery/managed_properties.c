@@ -250,9 +250,9 @@ TEST(managed_properties, appliers_of_different_fields_commute)
 		open_random(&r, n);
 		random_object(&r, 150, &x);
 		random_object(&r, 150, &y);
-		y = apply_remove(&r.a, r.t, &y,
-				 apply_with_parents(&r.a, r.t, apply_field_set(&r.a, r.t, &x)),
-				 false);
+		y = apply_prune(&r.a, r.t, &y,
+				apply_with_parents(&r.a, r.t, apply_field_set(&r.a, r.t, &x)),
+				NULL);
 		CHECK_OK(managed_fields_apply(&r.a, r.t, NULL, &x, &u, false, &first));
 		CHECK_OK(managed_fields_apply(&r.a, r.t, &first, &y, &v, false, &both));
 		CHECK_OK(managed_fields_apply(&r.a, r.t, &both, &x, &u, false, &back));
@@ -277,11 +277,11 @@ TEST(managed_properties, merging_with_itself_and_removing_nothing_change_nothing
 		random_object(&r, 300, &v);
 		got = apply_merge(&r.a, r.t, &v, &v);
 		CHECK(value_equal(&r.a, &v, &got));
-		got = apply_remove(&r.a, r.t, &v, NULL, false);
+		got = apply_prune(&r.a, r.t, &v, NULL, NULL);
 		CHECK(value_equal(&r.a, &v, &got));
-		got = apply_remove(&r.a, r.t, &v,
-				   apply_with_parents(&r.a, r.t, apply_field_set(&r.a, r.t, &v)),
-				   false);
+		got = apply_prune(&r.a, r.t, &v,
+				  apply_with_parents(&r.a, r.t, apply_field_set(&r.a, r.t, &v)),
+				  NULL);
 		CHECK(value_count(&got) == 0);
 		arena_deinit(&r.a);
 	}

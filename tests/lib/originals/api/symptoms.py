@@ -410,6 +410,13 @@ def emptied_map_stays_for_its_owner(d):
     return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
 
 
+def holds_only_nulls(d, path):
+    """Whether Kubernetes makes nulls of the maps in this object, or of the metadata of an embedded object, and so keeps it for its owner."""
+    is_owned = any(owners.spell(field) == path for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager))
+    members = [member for value in values_at(d.before, path) for member in value.values()]
+    return is_owned and (path == ".spec.inner.metadata" or all(isinstance(member, dict) for member in members))
+
+
 def apply_leaves_no_husk(d):
     """An object whose last field an apply gives up is removed. Kubernetes may keep its zeros, or make it a null and refuse that."""
     if not is_apply(d) or not d.before or not d.ours.is_success:
@@ -417,7 +424,8 @@ def apply_leaves_no_husk(d):
     if d.kind.is_custom and d.places == [(".spec.inner.metadata", ABSENT, {})]:  # In an embedded object, that null becomes empty.
         return any(values_at(d.before, "spec.inner.metadata")) and not values_at(d.request.body, "spec.inner.metadata")
     if d.level == "object":
-        return all(ours == ABSENT and is_husk(theirs) and is_given_up(d, path) for path, ours, theirs in d.places)
+        return all(ours == ABSENT and (is_husk(theirs) or (theirs == {} and holds_only_nulls(d, path))) and is_given_up(d, path)
+                   for path, ours, theirs in d.places)
     fields = [field for field, _ in d.theirs.causes if field != "<nil>"]
     return '"null"' in d.theirs.message and all(values_at(d.before, field) and is_given_up(d, field) for field in fields)
 
