@@ -402,12 +402,12 @@ def applied_empty_value_stays(d):
 
 
 def emptied_map_stays_for_its_owner(d):
-    """If an apply gives up the last field of a map that another manager owns, Kubernetes removes the map too."""
+    """If an apply gives up the last field of a map that another manager owns, Kubernetes removes the map too, or makes it a null."""
     if not is_apply(d) or not d.before or d.level != "object":
         return False
     owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
     changed = [place for place in d.places if place[0] != ".metadata.generation"]
-    return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
+    return changed and all(path in owned and theirs in (ABSENT, None) and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
 
 
 def holds_only_nulls(d, path):
