@@ -281,21 +281,23 @@ static const struct field_set *find_lost(const struct apply *p, const struct val
 }
 
 /*
- * Of these, an emptied container stays: an applier owns one because it has asked for it, as in
- * "selfSigned: {}". Other writers own every container that they have created around a field, and
- * what is left of those, such as "preStop: {}", is often invalid.
+ * In a custom object, an emptied container stays for another applier, which has asked for it, as in
+ * "selfSigned: {}". Kubernetes makes it a null there, and removes it from a built-in object. Other
+ * writers own every container that they have created around a field, so they keep none.
  */
-static const struct field_set *fields_of_other_appliers(struct arena *a, const struct apply *p)
+static const struct field_set *find_kept(struct arena *a, const struct apply *p)
 {
-	struct field_set *all = ARENA_NEW(a, struct field_set);
+	struct field_set *kept = ARENA_NEW(a, struct field_set);
 
+	if (!type_is_custom(p->type))
+		return NULL;
 	for (size_t i = 0; i < p->entries.count; i++) {
 		const struct managed_entry *e = &p->entries.items[i];
 
 		if (managed_is_apply(e) && !is_writer(p, e))
-			field_set_add_all(a, all, e->set);
+			field_set_add_all(a, kept, e->set);
 	}
-	return field_set_finish(a, all);
+	return field_set_finish(a, kept);
 }
 
 /* Removes from `merged` the fields that the applier owned by `last` and that no entry owns any
@@ -317,7 +319,7 @@ static struct value prune_fields(const struct apply *p, const struct value *merg
 	/* So do fields that would go with their parent, but that the applier never owned. */
 	lost = find_lost(p, merged, whole, lost, NULL);
 	return apply_prune(p->arena, p->type, merged, field_set_intersection(&a, lost, last),
-			   fields_of_other_appliers(&a, p));
+			   find_kept(&a, p));
 }
 
 /* ---- pruning of an object whose managers use several versions ---- */
@@ -422,8 +424,7 @@ static struct err *prune_converted(const struct apply *p, const struct managed_e
 	lost = field_set_difference(a, all_fields(a, merged.type, &merged.value),
 				    all_fields(a, merged.type, &pruned.value));
 	merged.value = apply_prune(a, merged.type, &merged.value,
-				   field_set_intersection(a, lost, given_up),
-				   fields_of_other_appliers(a, p));
+				   field_set_intersection(a, lost, given_up), find_kept(a, p));
 	TRY(show_in(p, p->writer.api_version, &merged));
 	*object = merged.value;
 	return NULL;
