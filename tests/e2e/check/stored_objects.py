@@ -155,7 +155,7 @@ def check_owners():
     stores("emptied_map_of_another_applier_stays", emptied, "spec", {"map": {}})
     check("emptied_map_keeps_that_applier", owned(emptied, "other") == [{"f:spec": {"f:map": {}}}], emptied.body)
 
-    ingress = create("networking.k8s.io/v1", "IngressClass", False, spec={"controller": "a.test/b", "parameters": {"kind": "A", "name": "a"}})
+    ingress = create("networking.k8s.io/v1", "IngressClass", False, spec={"controller": "a.test/b", "parameters": {"kind": "A", "name": "a", "scope": "Cluster"}})
     must(ingress.apply(manager="other", spec={"parameters": {}}))
     stores("emptied_map_of_a_built_in_kind_goes", ingress.apply(spec={"controller": "a.test/b"}), "spec.parameters", None)
 

@@ -57,8 +57,9 @@ FAULTS_OF_KUBERNETES = {
     "It leaves a namespace without finalizers terminating": [symptoms.finalized_namespace_goes_at_once],
     "It believes the QoS class that a new pod states": [symptoms.class_of_a_new_pod_is_computed],
     "It overlooks claims in a resize": [symptoms.resize_keeps_claims],
-    "It converts between annotations and internal fields with losses": [
-        symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed],
+    "Its conversions lose values": [
+        symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed,
+        symptoms.applied_null_conflicts_in_every_version],
     "It goes on with an empty object if a delete drops the last finalizer": [
         symptoms.dry_delete_answers_like_a_real_one, symptoms.delete_meets_its_precondition],
     "Some answers show fields that an ExternalName cannot have": [

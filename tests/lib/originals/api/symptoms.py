@@ -665,6 +665,16 @@ def apply_outlasts_a_conversion(d):
             and re.search("field not declared in schema|duplicate entries for key", d.theirs.message) and "typed patch" not in d.theirs.message)
 
 
+def applied_null_conflicts_in_every_version(d):
+    """Kubernetes loses the null when it converts the object, and so takes the field from a manager of another version."""
+    if not is_apply(d) or statuses(d) != (409, 200) or d.kind.is_custom:
+        return False
+    conflicts = {field for field, _ in d.ours.causes}
+    rivals = [manager for manager, field in owners.claims(d.owners_before) if owners.spell(field) in conflicts and not is_applier(d, manager)]
+    are_null = all(values_at(d.request.body, field) == [None] for field in conflicts)
+    return rivals and are_null and all(manager.api_version != d.kind.api_version for manager in rivals)
+
+
 def finalized_namespace_goes_at_once(d):
     """Kubernetes only marks it. Its controller skips such a namespace, which so stays until the next write."""
     if d.kind.name != "Namespace" or d.level != "object":
