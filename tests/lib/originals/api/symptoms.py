@@ -439,6 +439,13 @@ def applied_null_leaves_no_husk(d):
                            for path, ours, theirs in changed)
 
 
+def pruned_field_is_required(d):
+    """For Kubernetes, the null of an emptied free-form map counts as present. It then stores the object without that required field."""
+    if not is_apply(d) or not d.kind.is_custom or statuses(d) != (422, 200) or not d.ours.causes:
+        return False
+    return all(reason == "FieldValueRequired" and is_given_up(d, field) and not values_at(d.theirs.content, field) for field, reason in d.ours.causes)
+
+
 def husk_refuses_no_apply(d):
     """Kubernetes misses the required fields of an object that the apply has given up as a whole."""
     if not is_apply(d) or not d.before or statuses(d) != (200, 422):
