@@ -86,6 +86,14 @@ def last_state_of_a_removed_container(d):
     return d.kubelet_facts.get(f"{status}.lastState") == "{}" and d.kubelet_facts[f"{status}.restartCount"] != "0"
 
 
+@accept(r"status\.containerStatuses\[main\]\.(restartCount|lastState.*)")
+def restart_of_a_removed_container(d):
+    """At a deletion, kubelet sometimes takes back the restart that it has reported for a resize."""
+    count = "status.containerStatuses[main].restartCount"
+    has_restarted = d.pair.name.startswith("resize") and "RestartContainer" in str(d.pair.spec)
+    return d.stage == "deleted" and has_restarted and (d.kubelet_facts.get(count), d.agent_facts.get(count)) == ("0", "1")
+
+
 @accept(r"status\.\w+\[\w+\]\.user(\.linux\.\w+)?")
 def user_of_a_removed_container(d):
     """containerd reports an empty user if it can no longer read the container's spec."""
