@@ -59,7 +59,9 @@ enum list_type { LIST_UNSET, LIST_ATOMIC, LIST_SET, LIST_MAP };
 #define FIELD_GATE_OFF          UINT32_C(0x4000) /* A gate that the field itself is behind is off. */
 /* Run-time tables: `message` counts in the built-in schema. */
 #define FIELD_BUILTIN UINT32_C(0x8000)
-#define FIELD_HAS_MIN UINT32_C(0x20000)
+/* Run-time tables: null means nothing, since the field is not nullable and has no default. */
+#define FIELD_NEVER_NULL UINT32_C(0x10000)
+#define FIELD_HAS_MIN    UINT32_C(0x20000)
 /* JSON writes it when it is absent: computed from the other flags. */
 #define FIELD_SHOWN_ABSENT UINT32_C(0x40000)
 

@@ -246,6 +246,8 @@ static struct schema_field field_of(struct tables *t, const char *name, const st
 	bool outer = t->preserve;
 
 	t->preserve = outer || s->preserve;
+	if (!s->nullable && !s->has_default)
+		f.flags |= FIELD_NEVER_NULL;
 	if (s->type == JSON_ARRAY && !s->int_or_string) {
 		f.shape = SHAPE_LIST;
 		f.list = lists[s->list_type];

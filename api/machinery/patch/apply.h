@@ -71,7 +71,8 @@ struct value apply_merge(struct arena *a, struct type t, const struct value *liv
  */
 struct value apply_remove(struct arena *a, struct type t, const struct value *object,
 			  const struct field_set *set);
-/* The same, but containers that become empty are removed too, unless they are members of `kept`. */
+/* The same, but containers that become empty are removed too, except members of `kept` that are
+ * declared with FIELD_NEVER_NULL. */
 struct value apply_prune(struct arena *a, struct type t, const struct value *object,
 			 const struct field_set *removed, const struct field_set *kept);
 /* The set, plus the declared fields that are parents of its members. */

@@ -186,6 +186,12 @@ static struct selection select_below(const struct field_set_item *removed,
 	return (struct selection){ removed->below, kept != NULL ? kept->below : NULL };
 }
 
+/* Elsewhere an owner may have applied a null or a former entry, so {} would be a guess. */
+static bool is_owned_only_if_empty(const struct apply_schema *p, bool named)
+{
+	return named && p->field != NULL && (p->field->flags & FIELD_NEVER_NULL) != 0;
+}
+
 /* *ret_nothing: all content was removed. */
 static struct value remove_fields(const struct removal *r, const struct apply_schema *p,
 				  const struct value *v, struct selection s, bool *ret_nothing);
@@ -213,7 +219,8 @@ static struct value remove_from_members(const struct removal *r, const struct ap
 					      &nothing);
 		else
 			child = value_copy(r->arena, &m->value);
-		if (!nothing || (kept != NULL && kept->member))
+		if (!nothing ||
+		    (kept != NULL && kept->member && is_owned_only_if_empty(&inner, named)))
 			value_add_member(r->arena, &out, member_key(m), m->slot, child);
 		else if (r->mark_emptied)
 			value_add_member(r->arena, &out, member_key(m), m->slot, value_null());

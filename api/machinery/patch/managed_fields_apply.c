@@ -281,9 +281,9 @@ static const struct field_set *find_lost(const struct apply *p, const struct val
 }
 
 /*
- * In a custom object, an emptied container stays for another applier, which has asked for it, as in
- * "selfSigned: {}". Kubernetes makes it a null there, and removes it from a built-in object. Other
- * writers own every container that they have created around a field, so they keep none.
+ * In a custom object, an emptied container stays if another applier has set it, as in
+ * "selfSigned: {}". Kubernetes refuses the apply there, and removes the container from a built-in
+ * object. Other writers own every container that they have created around a field, so they keep none.
  */
 static const struct field_set *find_kept(struct arena *a, const struct apply *p)
 {

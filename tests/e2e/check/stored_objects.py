@@ -67,6 +67,7 @@ def owned(answer, manager="user"):
 def check_custom_objects():
     fields = {"map": {"type": "object", "additionalProperties": {"type": "string"}}, "free": FREE, "size": {"type": "integer"}, "port": {"x-kubernetes-int-or-string": True},
               "inner": {**FREE, "x-kubernetes-embedded-resource": True}, "bare": {"type": "object"}, "ratio": {"type": "number", "multipleOf": 0.5},
+              "selector": {"type": "object", "additionalProperties": {"type": "string"}, "nullable": True},
               "asn": {"type": "integer", "format": "int32", "maximum": 2**32 - 1}}
     spec = {"type": "object", "properties": fields, "x-kubernetes-validations": [{"rule": "true"}]}
     version = {"served": True, "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec, "status": FREE}}},
@@ -154,6 +155,9 @@ def check_owners():
     emptied = thing.apply()
     stores("emptied_map_of_another_applier_stays", emptied, "spec", {"map": {}})
     check("emptied_map_keeps_that_applier", owned(emptied, "other") == [{"f:spec": {"f:map": {}}}], emptied.body)
+    must(thing.apply(manager="other", spec={"size": 1, "selector": None}))
+    must(thing.apply(spec={"selector": {"a": "b"}}))
+    stores("null_of_another_applier_is_no_empty_map", thing.apply(), "spec", {"size": 1})
 
     ingress = create("networking.k8s.io/v1", "IngressClass", False, spec={"controller": "a.test/b", "parameters": {"kind": "A", "name": "a", "scope": "Cluster"}})
     must(ingress.apply(manager="other", spec={"parameters": {}}))

@@ -26,7 +26,7 @@ DELIBERATE = {
     "An error of the stored object refuses no update": [
         symptoms.stored_error_refuses_no_update, symptoms.stored_family_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
-    "A map that an apply empties is removed, unless an apply or a default sets it": [
+    "A map that an apply empties is removed, unless the apply or a default sets it": [
         symptoms.applied_empty_value_stays, symptoms.emptied_map_stays_for_its_owner, symptoms.apply_leaves_no_husk, symptoms.husk_refuses_no_apply,
         symptoms.applied_null_leaves_no_husk],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],

@@ -402,12 +402,12 @@ def applied_empty_value_stays(d):
 
 
 def emptied_map_stays_for_its_owner(d):
-    """If an apply gives up the last field of a map that another manager owns, Kubernetes removes the map too, or makes it a null."""
+    """If an apply gives up the last field of a map that another manager owns, Kubernetes removes the map too."""
     if not is_apply(d) or not d.before or d.level != "object":
         return False
     owned = {owners.spell(field) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)}
     changed = [place for place in d.places if place[0] != ".metadata.generation"]
-    return changed and all(path in owned and theirs in (ABSENT, None) and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
+    return changed and all(path in owned and theirs == ABSENT and (ours == {} or is_husk(ours)) for path, ours, theirs in changed)
 
 
 def holds_only_nulls(d, path):
@@ -677,9 +677,10 @@ def applied_null_conflicts_in_every_version(d):
     if not is_apply(d) or statuses(d) != (409, 200) or d.kind.is_custom:
         return False
     conflicts = {field for field, _ in d.ours.causes}
-    rivals = [manager for manager, field in owners.claims(d.owners_before) if owners.spell(field) in conflicts and not is_applier(d, manager)]
-    are_null = all(values_at(d.request.body, field) == [None] for field in conflicts)
-    return rivals and are_null and all(manager.api_version != d.kind.api_version for manager in rivals)
+    rivals = [(manager, owners.spell(field)) for manager, field in owners.claims(d.owners_before) if not is_applier(d, manager)]
+    versions = [{manager.api_version for manager, owned in rivals if owned == field} for field in conflicts]
+    are_unset = all(values_at(d.request.body, field) == [None] and any(values_at(d.before, field)) for field in conflicts)
+    return conflicts and are_unset and all(used and d.kind.api_version not in used for used in versions)
 
 
 def finalized_namespace_goes_at_once(d):

@@ -88,10 +88,11 @@ def last_state_of_a_removed_container(d):
 
 @accept(r"status\.containerStatuses\[main\]\.(restartCount|lastState.*)")
 def restart_of_a_removed_container(d):
-    """At a deletion, kubelet sometimes takes back the restart that it has reported for a resize."""
+    """At a deletion, kubelet 1.34 sometimes takes back a restart. With this policy, the story has awaited it on both nodes."""
     count = "status.containerStatuses[main].restartCount"
     has_restarted = d.pair.name.startswith("resize") and "RestartContainer" in str(d.pair.spec)
-    return d.stage == "deleted" and has_restarted and (d.kubelet_facts.get(count), d.agent_facts.get(count)) == ("0", "1")
+    has_completed = d.agent_facts.get("status.containerStatuses[main].lastState.terminated.reason") == "Completed"
+    return d.stage == "deleted" and has_restarted and has_completed and (d.kubelet_facts.get(count), d.agent_facts.get(count)) == ("0", "1")
 
 
 @accept(r"status\.\w+\[\w+\]\.user(\.linux\.\w+)?")
