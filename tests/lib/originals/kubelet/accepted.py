@@ -86,6 +86,15 @@ def last_state_of_a_removed_container(d):
     return d.kubelet_facts.get(f"{status}.lastState") == "{}" and d.kubelet_facts[f"{status}.restartCount"] != "0"
 
 
+@accept(r"status\.containerStatuses\[main\]\.(restartCount|lastState.*)")
+def restart_of_a_removed_container(d):
+    """At a deletion, kubelet 1.34 sometimes takes back a restart. With this policy, the story has awaited it on both nodes."""
+    count = "status.containerStatuses[main].restartCount"
+    has_restarted = d.pair.name.startswith("resize") and "RestartContainer" in str(d.pair.spec)
+    has_completed = d.agent_facts.get("status.containerStatuses[main].lastState.terminated.reason") == "Completed"
+    return d.stage == "deleted" and has_restarted and has_completed and (d.kubelet_facts.get(count), d.agent_facts.get(count)) == ("0", "1")
+
+
 @accept(r"status\.\w+\[\w+\]\.user(\.linux\.\w+)?")
 def user_of_a_removed_container(d):
     """containerd reports an empty user if it can no longer read the container's spec."""
