@@ -385,6 +385,8 @@ def check_autoscaler_versions():
 
 
 def check_services():
+    headless = create("v1", "Service", spec={"clusterIP": "None", "ipFamilyPolicy": "PreferDualStack"})
+    stores("selector_ends_an_absent_family", headless.patch(spec={"selector": {"a": "b"}, "ipFamilies": None}), "spec.ipFamilies", ["IPv4"])
     shared = create("v1", "Service", spec={"ports": [{"name": "a", "port": 1}, {"name": "b", "port": 1, "protocol": "UDP"}]})
     ports = must(shared.patch(spec={"type": "NodePort"}))["spec"]["ports"]
     check("update_allocates_a_node_port_for_each_protocol", ports[0]["nodePort"] != ports[1]["nodePort"], ports)

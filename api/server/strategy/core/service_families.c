@@ -53,10 +53,16 @@ static bool is_unchanged_preference(struct arena *a, const struct value *spec,
 	       same_list(a, spec, old, "clusterIPs") && same_list(a, spec, old, "ipFamilies");
 }
 
+/* Endpoints of a headless Service without a selector are not ours and may have any family. */
+static bool allows_any_family(const struct value *spec)
+{
+	return service_is_headless(spec) && value_count(value_get(spec, "selector")) == 0;
+}
+
 static void default_policy(struct arena *a, struct value *spec, const struct value *old)
 {
 	const struct value *before = value_get(old, "ipFamilyPolicy");
-	bool any = service_is_headless(spec) && value_count(value_get(spec, "selector")) == 0;
+	bool any = allows_any_family(spec);
 
 	if (value_get(spec, "ipFamilyPolicy") == NULL)
 		value_set(a, spec, "ipFamilyPolicy",
@@ -97,9 +103,14 @@ static void check_single(struct field_errors *e, const struct value *spec, const
 
 static void check_policy(struct field_errors *e, struct value *spec, const struct value *old)
 {
+	/* A write is completed twice, and the first time may have left only the cluster's family. */
+	const bool has_no_choice = service_is_headless(spec) && !allows_any_family(spec) &&
+				   cluster_network.services.count < 2;
+
 	if (!is_policy(spec, SINGLE)) {
 		check_reduced(e, spec, old, "clusterIPs", "cluster IP");
-		check_reduced(e, spec, old, "ipFamilies", "IP family");
+		if (!has_no_choice)
+			check_reduced(e, spec, old, "ipFamilies", "IP family");
 		return;
 	}
 	/* The policy alone is a clear request to release the second address. */
@@ -167,8 +178,7 @@ void service_complete_families(struct field_errors *e, struct value *spec, const
 	check_policy(e, spec, old);
 	if (e->count == 0)
 		add_families_of_ips(e, spec);
-	/* Endpoints of a headless Service without a selector are not ours and may have any family. */
-	any = service_is_headless(spec) && value_count(value_get(spec, "selector")) == 0;
+	any = allows_any_family(spec);
 	if (e->count == 0 && !any)
 		check_configured(e, spec);
 	if (e->count > 0)
