@@ -400,7 +400,7 @@ static void enqueue_controllers_of_node(struct enqueue *e, const struct cache_ro
 
 /*
  * A quota can refuse the successor of a lost Pod for minutes, until that Pod is evicted. Quotas are
- * not watched, so only a retry notices that there is room again.
+ * not watched, so only a retry notices that the quota allows it.
  */
 #define RETRY_MS_MAX (60 * 1000)
 

@@ -186,8 +186,11 @@ static struct selection select_below(const struct field_set_item *removed,
 	return (struct selection){ removed->below, kept != NULL ? kept->below : NULL };
 }
 
-/* Elsewhere an owner may have applied a null or a former entry, so {} would be a guess. */
-static bool is_owned_only_if_empty(const struct apply_schema *p, bool named)
+/*
+ * A field set does not record what its owner applied. For a nullable or defaulted field that may be
+ * a null, and the key of a map keeps its owner after others have taken its content. {} is wrong there.
+ */
+static bool can_stay_empty(const struct apply_schema *p, bool named)
 {
 	return named && p->field != NULL && (p->field->flags & FIELD_NEVER_NULL) != 0;
 }
@@ -219,8 +222,7 @@ static struct value remove_from_members(const struct removal *r, const struct ap
 					      &nothing);
 		else
 			child = value_copy(r->arena, &m->value);
-		if (!nothing ||
-		    (kept != NULL && kept->member && is_owned_only_if_empty(&inner, named)))
+		if (!nothing || (kept != NULL && kept->member && can_stay_empty(&inner, named)))
 			value_add_member(r->arena, &out, member_key(m), m->slot, child);
 		else if (r->mark_emptied)
 			value_add_member(r->arena, &out, member_key(m), m->slot, value_null());

@@ -103,7 +103,7 @@ static void check_single(struct field_errors *e, const struct value *spec, const
 
 static void check_policy(struct field_errors *e, struct value *spec, const struct value *old)
 {
-	/* A write is completed twice, and the first time may have left only the cluster's family. */
+	/* service_allocate cannot tell a client's list from the one that service_prepare has chosen. */
 	const bool has_no_choice = service_is_headless(spec) && !allows_any_family(spec) &&
 				   cluster_network.services.count < 2;
 
