@@ -62,14 +62,6 @@ TEST(strategy_service, derived_fields_are_set)
 		struct strategy_case c;
 		const char *path;
 	} cases[] = {
-		{ { SVC, NULL, "{spec: {" P "}}", "[\"IPv4\"]", NULL }, "spec.ipFamilies" },
-		{ { SVC, NULL, "{spec: {" P "}}", "\"SingleStack\"", NULL },
-		  "spec.ipFamilyPolicy" },
-		{ { SVC, NULL, "{spec: {clusterIP: None, " P "}}", "[\"IPv4\",\"IPv6\"]", NULL },
-		  "spec.ipFamilies" },
-		{ { SVC, NULL, "{spec: {clusterIP: None, selector: {a: b}, " P "}}", "[\"IPv4\"]",
-		    NULL },
-		  "spec.ipFamilies" },
 		{ { SVC, NULL, "{spec: {clusterIP: 10.96.0.9, " P "}}", "[\"10.96.0.9\"]", NULL },
 		  "spec.clusterIPs" },
 		/* An update without addresses or node ports keeps them. */
@@ -309,6 +301,53 @@ TEST(strategy_service, numbers_are_from_the_ranges_of_the_cluster)
 	CHECK(port >= 4000 && port <= 4009);
 	CHECK(bytes_has_prefix(value_bytes(value_path(&r.object, "spec.clusterIP")),
 			       BYTES_STR("10.50.0.")));
+}
+
+/* Or the first error. */
+static const char *policy_and_families(struct arena *a, const struct allocation_case *c)
+{
+	struct api_request r;
+	const char *text = allocate(a, c, &r);
+	const struct value *spec = value_get(&r.object, "spec");
+
+	if (bytes_has_prefix(BYTES_STR(text), BYTES_STR("spec.")))
+		return text;
+	text = value_get_cstr(a, spec, "ipFamilyPolicy");
+	VALUE_FOR(family, value_get(spec, "ipFamilies"))
+		text = arena_printf(a, "%s %s", text, value_cstr(a, family));
+	return text;
+}
+
+#define HEADLESS(fields) "{spec: {clusterIP: None, clusterIPs: [None], " fields P "}}"
+#define BOTH             "ipFamilies: [IPv4, IPv6], "
+#define PREFER           "ipFamilyPolicy: PreferDualStack, "
+#define SELECTOR         "selector: {a: b}, "
+
+TEST(strategy_service, families_are_completed_on_a_single_stack)
+{
+	static const struct allocation_case cases[] = {
+		{ NULL, "{spec: {" P "}}", "SingleStack IPv4", true },
+		{ NULL, HEADLESS(""), "RequireDualStack IPv4 IPv6", true },
+		{ NULL, HEADLESS(SELECTOR), "SingleStack IPv4", true },
+		{ HEADLESS(PREFER BOTH), HEADLESS(PREFER SELECTOR), "PreferDualStack IPv4", true },
+		{ HEADLESS(PREFER BOTH), HEADLESS(PREFER SELECTOR "ipFamilies: [IPv4], "),
+		  "spec.ipFamilyPolicy: Invalid value: \"PreferDualStack\": must be 'SingleStack' "
+		  "to "
+		  "release the secondary IP family",
+		  true },
+		/* A family that the cluster lacks can stay, but cannot be added. */
+		{ HEADLESS(PREFER BOTH SELECTOR), HEADLESS(PREFER BOTH SELECTOR),
+		  "PreferDualStack IPv4 IPv6", true },
+		{ HEADLESS(PREFER BOTH SELECTOR), HEADLESS(BOTH SELECTOR),
+		  "PreferDualStack IPv4 IPv6", true },
+		{ HEADLESS(PREFER SELECTOR "ipFamilies: [IPv4], "), HEADLESS(BOTH SELECTOR),
+		  "spec.ipFamilies[1]: Invalid value: \"IPv6\": not configured on this cluster",
+		  true },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+		CHECK_STR(policy_and_families(&a, &cases[i]), cases[i].want);
 }
 
 #define V4 "clusterIP: 10.96.0.9, clusterIPs: [10.96.0.9], ipFamilies: [IPv4], "

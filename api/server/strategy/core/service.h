@@ -22,7 +22,8 @@ bool service_is_external(const struct value *spec);
 void service_prepare(struct arena *a, struct value *spec, const struct value *old);
 
 /* Adds the IP families and their policy that the client omitted, and reports contradictions, also
- * to the families of the cluster. Can be repeated. old: NULL on creation. (service_families.c) */
+ * to the families of the cluster. Once per round: a second call would take the added families for
+ * the client's. old: NULL on creation. (service_families.c) */
 void service_complete_families(struct field_errors *e, struct value *spec, const struct value *old);
 
 /* All but the rules of ObjectMeta. */

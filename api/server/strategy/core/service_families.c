@@ -103,14 +103,9 @@ static void check_single(struct field_errors *e, const struct value *spec, const
 
 static void check_policy(struct field_errors *e, struct value *spec, const struct value *old)
 {
-	/* service_allocate cannot tell a client's list from the one that service_prepare has chosen. */
-	const bool has_no_choice = service_is_headless(spec) && !allows_any_family(spec) &&
-				   cluster_network.services.count < 2;
-
 	if (!is_policy(spec, SINGLE)) {
 		check_reduced(e, spec, old, "clusterIPs", "cluster IP");
-		if (!has_no_choice)
-			check_reduced(e, spec, old, "ipFamilies", "IP family");
+		check_reduced(e, spec, old, "ipFamilies", "IP family");
 		return;
 	}
 	/* The policy alone is a clear request to release the second address. */
@@ -179,7 +174,8 @@ void service_complete_families(struct field_errors *e, struct value *spec, const
 	if (e->count == 0)
 		add_families_of_ips(e, spec);
 	any = allows_any_family(spec);
-	if (e->count == 0 && !any)
+	/* A stored family that the cluster lacks is no error, also if the client omitted the policy. */
+	if (e->count == 0 && !any && !is_unchanged_preference(a, spec, old))
 		check_configured(e, spec);
 	if (e->count > 0)
 		return;

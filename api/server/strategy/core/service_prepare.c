@@ -172,9 +172,6 @@ static void drop_by_type(struct arena *a, struct value *spec, const struct value
 
 void service_prepare(struct arena *a, struct value *spec, const struct value *old)
 {
-	/* service_allocate reports them. */
-	struct field_errors ignored = { .arena = a };
-
 	if (old != NULL)
 		keep_allocated(a, spec, old);
 	sync_cluster_ips(a, spec, old);
@@ -184,5 +181,4 @@ void service_prepare(struct arena *a, struct value *spec, const struct value *ol
 	    (value_is(value_get(spec, "internalTrafficPolicy"), "Cluster") ||
 	     value_is(value_get(spec, "internalTrafficPolicy"), "Local")))
 		value_remove(spec, "internalTrafficPolicy");
-	service_complete_families(&ignored, spec, old);
 }

@@ -22,8 +22,7 @@ DELIBERATE = {
         symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
         symptoms.empty_list_is_not_set, symptoms.unchanged_field_stays_adopted, symptoms.last_answer_has_the_stored_form,
         symptoms.last_answer_has_the_stored_bytes, symptoms.ephemeral_containers_own_no_metadata, symptoms.time_of_a_phase_compares_as_stored,
-        symptoms.status_gets_the_defaults_of_the_stored_type, symptoms.pruned_field_is_required,
-        symptoms.absent_family_is_released_by_any_spelling],
+        symptoms.status_gets_the_defaults_of_the_stored_type, symptoms.pruned_field_is_required],
     "An error of the stored object refuses no update": [
         symptoms.stored_error_refuses_no_update, symptoms.stored_family_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],

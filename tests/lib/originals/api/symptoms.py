@@ -308,14 +308,6 @@ def stored_family_refuses_no_update(d):
     return "not configured" in d.theirs.message and d.ours.content["spec"] == stored
 
 
-def absent_family_is_released_by_any_spelling(d):
-    """A headless Service with a selector loses a family that the cluster lacks. Kubernetes allows that only by omitting ipFamilies."""
-    if not d.ours.is_success or not only_refused_for(d.theirs, r"^spec\.ipFamilyPolicy$") or "release the secondary IP family" not in d.theirs.message:
-        return False
-    spec = d.ours.content["spec"]
-    return spec["clusterIP"] == "None" and spec.get("selector") and spec["ipFamilies"] == ["IPv4"]
-
-
 def stored_custom_error_refuses_no_update(d):
     """Kubernetes spares an unchanged spec too, unless it has free-form members."""
     if not d.before or statuses(d) != (200, 422):
