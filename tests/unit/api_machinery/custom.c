@@ -799,6 +799,48 @@ TEST(custom, apply_accepts_unknown_fields_where_the_schema_is_open)
 	}
 }
 
+static void apply_spec(struct arena *a, struct type t, struct value *object, const char *manager,
+		       const char *spec)
+{
+	const struct managed_update update = { .manager = manager,
+					       .operation = "Apply",
+					       .subresource = "",
+					       .time = "2026-01-01T00:00:00Z" };
+	const struct value live = *object, applied = spec_of(a, spec);
+
+	CHECK_OK(managed_fields_apply(a, t, live.type == VALUE_NULL ? NULL : &live, &applied,
+				      &update, false, object));
+}
+
+TEST(custom, an_emptied_map_stays_only_for_another_applier)
+{
+	static const struct {
+		const char *schema, *of_other, *want;
+	} rows[] = {
+		{ PAIR(WITH_A("", INTEGER), INTEGER), "{\"a\":{}}", "{\"a\":{},\"b\":1}" },
+		{ PAIR(MAP_OF(INTEGER), INTEGER), "{\"a\":{}}", "{\"a\":{},\"b\":1}" },
+		{ PAIR(WITH_A("", INTEGER), INTEGER), "{\"b\":1}", "{\"b\":1}" },
+		/* The other applier may have sent a null. */
+		{ PAIR(WITH_A("\"nullable\":true,", INTEGER), INTEGER), "{\"a\":{}}", "{\"b\":1}" },
+		{ PAIR(WITH_A("\"default\":{},", INTEGER), INTEGER), "{\"a\":{}}", "{\"b\":1}" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_arena a = { 0 };
+		struct custom *c = kind_of(&a, arena_printf(&a, OF_SPEC("%s"), rows[i].schema));
+		const struct type t = { &c->schema, c->schema.messages };
+		struct value object = value_null();
+		scoped_buf got = { 0 };
+
+		apply_spec(&a, t, &object, "other", rows[i].of_other);
+		apply_spec(&a, t, &object, "one", "{\"a\":{\"a\":1},\"b\":1}");
+		apply_spec(&a, t, &object, "one", "{\"b\":1}");
+		json_write(&got, value_get(&object, "spec"));
+		CHECK_STR(arena_text(&a, buf_bytes(&got)), rows[i].want);
+		custom_unref(c);
+	}
+}
+
 /* Owners are determined before validation checks the types. */
 TEST(custom, values_of_any_type_have_owners)
 {
