@@ -10,7 +10,7 @@ Each question becomes a line of LOG: {"path": ..., "resumed": whether the TLS se
   /allow  /deny  /warn  /note: an audit annotation   /label/NAME/VALUE: sets a label   /copy/FROM/TO: a label from another one
   /silent: no answer until the client gives up   /odd: no AdmissionReview   /status/N   /long: without an end
 
-Conversions, between v1 {size: 2} and v2 {volume: "2 ml"}:
+Conversions, between v1 {size: 2, saucer: X} and v2 {volume: "2 ml", plate: X}:
 
   /once      allows; closes the connection instead if it had an earlier request
   /convert   /rename: to objects of other names   /lose: to none   /refuse
@@ -66,6 +66,9 @@ def convert(words, request):
             spec["volume"] = f"{spec.pop('size')} ml"
         elif version.endswith("/v1") and "volume" in spec:
             spec["size"] = int(spec.pop("volume").split()[0])
+        old, new = ("saucer", "plate") if version.endswith("/v2") else ("plate", "saucer")
+        if old in spec:
+            spec[new] = spec.pop(old)
         o["apiVersion"] = version
         if words[0] == "rename":
             o["metadata"]["name"] = "other"
