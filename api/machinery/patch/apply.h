@@ -29,6 +29,11 @@ struct apply_schema {
 	const struct schema_field *field; /* LEAF, MAP, LIST; NULL for values without schema. */
 };
 
+static inline bool apply_is_never_null(const struct apply_schema *p)
+{
+	return p->field != NULL && (p->field->flags & FIELD_NEVER_NULL) != 0;
+}
+
 struct apply_schema apply_schema_of_object(struct type t);
 struct apply_schema apply_schema_of_field(struct type t, const struct schema_field *f);
 struct apply_schema
@@ -50,6 +55,10 @@ bool apply_is_shown(struct type t, const struct schema_field *f, const struct va
 
 /* The fields that an object sets, as it was written. */
 const struct field_set *apply_field_set(struct arena *a, struct type t, const struct value *object);
+/* The same without nulls in fields that are never null. Such a null leaves the content of other
+ * managers as it is, and if it had an owner, apply_prune() would take it for an applied {}. */
+const struct field_set *apply_owned_set(struct arena *a, struct type t,
+					const struct value *applied);
 
 struct apply_difference {
 	const struct field_set *added;

@@ -192,7 +192,7 @@ static struct selection select_below(const struct field_set_item *removed,
  */
 static bool can_stay_empty(const struct apply_schema *p, bool named)
 {
-	return named && p->field != NULL && (p->field->flags & FIELD_NEVER_NULL) != 0;
+	return named && apply_is_never_null(p);
 }
 
 /* *ret_nothing: all content was removed. */

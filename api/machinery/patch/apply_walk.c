@@ -59,36 +59,41 @@ const struct apply_item *apply_find(const struct apply_items *s, const struct pa
 
 /* ---- fields that an object sets ---- */
 
-static struct field_set_item set_of(struct arena *a, const struct apply_schema *p,
+struct collection {
+	struct arena *arena;
+	bool with_all_nulls;
+};
+
+static struct field_set_item set_of(const struct collection *c, const struct apply_schema *p,
 				    const struct value *v);
 
-static const struct field_set *set_of_list(struct arena *a, const struct apply_schema *p,
+static const struct field_set *set_of_list(const struct collection *c, const struct apply_schema *p,
 					   const struct value *v)
 {
-	struct field_set *out = ARENA_NEW(a, struct field_set);
+	struct field_set *out = ARENA_NEW(c->arena, struct field_set);
 	struct apply_schema inner = apply_schema_of_element(p);
 	struct apply_items items;
 
-	apply_index(a, p, v, &items);
-	field_set_reserve(a, out, items.count);
+	apply_index(c->arena, p, v, &items);
+	field_set_reserve(c->arena, out, items.count);
 	for (uint32_t i = 0; i < items.count; i++) {
 		struct field_set_item item = { .member = true };
 
 		if (!items.items[i].repeated)
-			item = set_of(a, &inner, items.items[i].value);
+			item = set_of(c, &inner, items.items[i].value);
 		item.element = items.items[i].element;
 		item.member = true;
-		field_set_add(a, out, item);
+		field_set_add(c->arena, out, item);
 	}
-	return field_set_finish(a, out);
+	return field_set_finish(c->arena, out);
 }
 
-static const struct field_set *set_of_members(struct arena *a, const struct apply_schema *p,
-					      const struct value *v)
+static const struct field_set *set_of_members(const struct collection *c,
+					      const struct apply_schema *p, const struct value *v)
 {
-	struct field_set *out = ARENA_NEW(a, struct field_set);
+	struct field_set *out = ARENA_NEW(c->arena, struct field_set);
 
-	field_set_reserve(a, out, v->len);
+	field_set_reserve(c->arena, out, v->len);
 	for (uint32_t i = 0; i < value_member_count(v); i++) {
 		const struct member *m = value_member_at(v, i);
 		struct field_set_item item;
@@ -97,17 +102,20 @@ static const struct field_set *set_of_members(struct arena *a, const struct appl
 
 		if (!apply_schema_of_member(p, m, &inner, &named))
 			continue;
-		item = set_of(a, &inner, &m->value);
+		if (m->value.type == VALUE_NULL && !c->with_all_nulls && named &&
+		    apply_is_never_null(&inner))
+			continue;
+		item = set_of(c, &inner, &m->value);
 		item.element = path_field(member_key(m));
 		item.member = item.member || !named ||
 			      (m->value.type == VALUE_OBJECT && m->value.len == 0);
-		field_set_add(a, out, item);
+		field_set_add(c->arena, out, item);
 	}
-	return field_set_finish(a, out);
+	return field_set_finish(c->arena, out);
 }
 
 /* A list item without identity. */
-static struct field_set_item set_of(struct arena *a, const struct apply_schema *p,
+static struct field_set_item set_of(const struct collection *c, const struct apply_schema *p,
 				    const struct value *v)
 {
 	struct field_set_item item = { 0 };
@@ -117,17 +125,28 @@ static struct field_set_item set_of(struct arena *a, const struct apply_schema *
 	    (p->form == APPLY_ANY && v->type == VALUE_LIST))
 		item.member = true;
 	else if (v->type == VALUE_LIST)
-		item.below = p->form == APPLY_LIST ? set_of_list(a, p, v) : NULL;
+		item.below = p->form == APPLY_LIST ? set_of_list(c, p, v) : NULL;
 	else
-		item.below = p->form == APPLY_LIST ? NULL : set_of_members(a, p, v);
+		item.below = p->form == APPLY_LIST ? NULL : set_of_members(c, p, v);
 	return item;
+}
+
+static const struct field_set *collect(const struct collection *c, struct type t,
+				       const struct value *object)
+{
+	struct apply_schema p = apply_schema_of_object(t);
+
+	return object->type == VALUE_OBJECT ? set_of_members(c, &p, object) : NULL;
 }
 
 const struct field_set *apply_field_set(struct arena *a, struct type t, const struct value *object)
 {
-	struct apply_schema p = apply_schema_of_object(t);
+	return collect(&(struct collection){ .arena = a, .with_all_nulls = true }, t, object);
+}
 
-	return object->type == VALUE_OBJECT ? set_of_members(a, &p, object) : NULL;
+const struct field_set *apply_owned_set(struct arena *a, struct type t, const struct value *applied)
+{
+	return collect(&(struct collection){ .arena = a }, t, applied);
 }
 
 /* ---- differences ---- */

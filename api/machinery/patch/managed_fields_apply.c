@@ -534,7 +534,7 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 {
 	struct arena *a = p->arena;
 	const struct field_set *set = managed_reset(a, p->type, p->update->subresource,
-						    apply_field_set(a, p->type, p->applied));
+						    apply_owned_set(a, p->type, p->applied));
 	struct managed_entry *own = managed_entries_need(a, &p->entries, &p->writer);
 	const struct managed_entry last = *own;
 	const bool has_versions = uses_other_version(p);

@@ -820,6 +820,9 @@ TEST(custom, an_emptied_map_stays_only_for_another_applier)
 		{ PAIR(WITH_A("", INTEGER), INTEGER), "{\"a\":{}}", "{\"a\":{},\"b\":1}" },
 		{ PAIR(MAP_OF(INTEGER), INTEGER), "{\"a\":{}}", "{\"a\":{},\"b\":1}" },
 		{ PAIR(WITH_A("", INTEGER), INTEGER), "{\"b\":1}", "{\"b\":1}" },
+		/* As a selector, {} would select everything. */
+		{ PAIR(WITH_A("", INTEGER), INTEGER), "{\"a\":null}", "{\"b\":1}" },
+		{ PAIR(MAP_OF(INTEGER), INTEGER), "{\"a\":null,\"b\":1}", "{\"b\":1}" },
 		/* The other applier may have sent a null. */
 		{ PAIR(WITH_A("\"nullable\":true,", INTEGER), INTEGER), "{\"a\":{}}", "{\"b\":1}" },
 		{ PAIR(WITH_A("\"default\":{},", INTEGER), INTEGER), "{\"a\":{}}", "{\"b\":1}" },
@@ -832,8 +835,8 @@ TEST(custom, an_emptied_map_stays_only_for_another_applier)
 		struct value object = value_null();
 		scoped_buf got = { 0 };
 
-		apply_spec(&a, t, &object, "other", rows[i].of_other);
 		apply_spec(&a, t, &object, "one", "{\"a\":{\"a\":1},\"b\":1}");
+		apply_spec(&a, t, &object, "other", rows[i].of_other);
 		apply_spec(&a, t, &object, "one", "{\"b\":1}");
 		json_write(&got, value_get(&object, "spec"));
 		CHECK_STR(arena_text(&a, buf_bytes(&got)), rows[i].want);

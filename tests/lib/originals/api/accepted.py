@@ -28,7 +28,7 @@ DELIBERATE = {
     "A pod is evicted or deleted in one transaction": [symptoms.eviction_marks_only_pods_that_it_ends, symptoms.pod_ends_with_one_event],
     "A map that an apply empties is removed, unless the apply or a default sets it": [
         symptoms.applied_empty_value_stays, symptoms.emptied_map_stays_for_its_owner, symptoms.apply_leaves_no_husk, symptoms.husk_refuses_no_apply,
-        symptoms.applied_null_leaves_no_husk],
+        symptoms.applied_null_leaves_no_husk, symptoms.null_without_effect_has_no_owner],
     "A Binding cannot make its pod invalid": [symptoms.binding_makes_no_invalid_pod],
     "The right to finalize a namespace is none to change its labels, annotations or owners": [symptoms.finalize_keeps_metadata],
     "A device plugin cannot block the status of a pod": [symptoms.health_of_devices_is_not_checked],

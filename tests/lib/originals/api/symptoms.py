@@ -439,6 +439,16 @@ def applied_null_leaves_no_husk(d):
                            for path, ours, theirs in changed)
 
 
+def null_without_effect_has_no_owner(d):
+    """An applied null leaves a map or list of a custom object that other managers have filled. Kubernetes makes the applier its owner."""
+    if not is_apply(d) or not d.kind.is_custom or d.level != "owners":
+        return False
+    ours, theirs = owners.claims(d.ours.owners[0]), owners.claims(d.theirs.owners[0])
+    return ours < theirs and all(
+        is_applier(d, manager) and owners.values_of(d.request.body, field) == [None] and any(owners.values_of(d.ours.content, field))
+        for manager, field in theirs - ours)
+
+
 def pruned_field_is_required(d):
     """For Kubernetes, the null of an emptied free-form map counts as present. It then stores the object without that required field."""
     if not is_apply(d) or not d.kind.is_custom or statuses(d) != (422, 200) or not d.ours.causes:
