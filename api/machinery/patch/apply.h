@@ -55,10 +55,9 @@ bool apply_is_shown(struct type t, const struct schema_field *f, const struct va
 
 /* The fields that an object sets, as it was written. */
 const struct field_set *apply_field_set(struct arena *a, struct type t, const struct value *object);
-/* The same without nulls in fields that are never null. Such a null leaves the content of other
- * managers as it is, and if it had an owner, apply_prune() would take it for an applied {}. */
-const struct field_set *apply_owned_set(struct arena *a, struct type t,
-					const struct value *applied);
+/* The same without the nulls in fields with FIELD_NEVER_NULL. */
+const struct field_set *apply_valued_set(struct arena *a, struct type t,
+					 const struct value *object);
 
 struct apply_difference {
 	const struct field_set *added;

@@ -144,9 +144,9 @@ const struct field_set *apply_field_set(struct arena *a, struct type t, const st
 	return collect(&(struct collection){ .arena = a, .with_all_nulls = true }, t, object);
 }
 
-const struct field_set *apply_owned_set(struct arena *a, struct type t, const struct value *applied)
+const struct field_set *apply_valued_set(struct arena *a, struct type t, const struct value *object)
 {
-	return collect(&(struct collection){ .arena = a }, t, applied);
+	return collect(&(struct collection){ .arena = a }, t, object);
 }
 
 /* ---- differences ---- */

@@ -530,11 +530,35 @@ static bool may_give_up_fields(const struct apply *p, const struct managed_entry
 	return field_set_difference(p->arena, last->set, set) != NULL;
 }
 
+/*
+ * An applied null leaves a container that other managers have filled. If such a null had an owner,
+ * find_kept() would later take it for an applied {}.
+ */
+static const struct field_set *without_idle_nulls(const struct apply *p,
+						  const struct field_set *set)
+{
+	struct arena *a = p->arena;
+	struct field_set others = { 0 };
+	const struct field_set *nulls, *filled;
+
+	if (!type_is_custom(p->type))
+		return set;
+	nulls = field_set_difference(a, set, apply_valued_set(a, p->type, p->applied));
+	if (nulls == NULL)
+		return set;
+	for (size_t i = 0; i < p->entries.count; i++) {
+		if (!is_writer(p, &p->entries.items[i]))
+			field_set_add_all(a, &others, p->entries.items[i].set);
+	}
+	filled = apply_with_parents(a, p->type, field_set_finish(a, &others));
+	return field_set_difference(a, set, field_set_intersection(a, nulls, filled));
+}
+
 static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 {
 	struct arena *a = p->arena;
 	const struct field_set *set = managed_reset(a, p->type, p->update->subresource,
-						    apply_owned_set(a, p->type, p->applied));
+						    apply_field_set(a, p->type, p->applied));
 	struct managed_entry *own = managed_entries_need(a, &p->entries, &p->writer);
 	const struct managed_entry last = *own;
 	const bool has_versions = uses_other_version(p);
@@ -563,7 +587,7 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 				    value_need_object(p->result, &merged, "metadata"), NULL));
 	else
 		TRY(codec_normalize(p->result, p->type, &merged, NULL));
-	own->set = managed_strip(a, set);
+	own->set = managed_strip(a, without_idle_nulls(p, set));
 	/* The time is that of the last apply that changed the object. */
 	if (p->live == NULL || !value_equal(a, p->live, &merged))
 		own->time = BYTES_STR(arena_strdup(a, p->update->time));

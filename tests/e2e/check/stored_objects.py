@@ -161,6 +161,8 @@ def check_owners():
     must(thing.apply(spec={"map": {"a": "b"}}))
     must(thing.apply(manager="other", spec={"size": 1, "map": None}))
     stores("null_without_effect_is_no_empty_map", thing.apply(), "spec", {"size": 1})
+    must(thing.apply(spec={"map": {"a": "b"}}))
+    stores("applied_null_gives_up_own_fields", thing.apply(spec=None), "spec", {"size": 1})
 
     ingress = create("networking.k8s.io/v1", "IngressClass", False, spec={"controller": "a.test/b", "parameters": {"kind": "A", "name": "a", "scope": "Cluster"}})
     must(ingress.apply(manager="other", spec={"parameters": {}}))

@@ -397,6 +397,8 @@ def applied_empty_value_stays(d):
         is_missed = '"null"' in d.theirs.message or (is_present and {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"})
         return d.theirs.status == 422 and is_missed and fields and fields <= places
     dropped = {field_name(path) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) is None}
+    if d.kind.name == "ResourceClaim" and "status.allocation" in dropped:
+        dropped.add("status.devices")  # They go with their allocation.
     fields = {plain_field(field) for field, _ in d.ours.causes if field != "<nil>"}
     return d.ours.status == 422 and fields and all(any(f"{field}.".startswith(f"{gone}.") for gone in dropped) for field in fields)
 
@@ -444,9 +446,12 @@ def null_without_effect_has_no_owner(d):
     if not is_apply(d) or not d.kind.is_custom or d.level != "owners":
         return False
     ours, theirs = owners.claims(d.ours.owners[0]), owners.claims(d.theirs.owners[0])
-    return ours < theirs and all(
-        is_applier(d, manager) and owners.values_of(d.request.body, field) == [None] and any(owners.values_of(d.ours.content, field))
-        for manager, field in theirs - ours)
+
+    def is_filled(field):
+        return any(not is_applier(d, manager) and other[:len(field)] == field for manager, other in ours)
+
+    return ours < theirs and all(is_applier(d, manager) and owners.values_of(d.request.body, field) == [None] and is_filled(field)
+                                 for manager, field in theirs - ours)
 
 
 def pruned_field_is_required(d):
