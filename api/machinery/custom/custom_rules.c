@@ -173,6 +173,7 @@ struct level {
 	/* The innermost part of the schema in which old values cannot be correlated; or NULL. */
 	const char *uncorrelated;
 	uint64_t times; /* How many values of one object it applies to; 0: unbounded. */
+	bool is_below_rule;
 };
 
 static uint64_t multiply_costs(uint64_t x, uint64_t y)
@@ -317,6 +318,10 @@ static void compile_all(struct compiler *c, const struct structural *s, const st
 
 	if (s == NULL || !s->has_rules)
 		return;
+	/* As in Kubernetes, only a rule above it makes a schema depend on the type of its parent. */
+	if (self == NULL && !at->is_below_rule)
+		self = custom_type(a, s, s->embedded, "selfType");
+	inner.is_below_rule = at->is_below_rule || s->rule_count > 0;
 	if (self == NULL && s->rule_count > 0)
 		report_finding(c, path, s, SIZE_MAX, "",
 			       "failed to convert to declType for CEL validation rules");
@@ -358,7 +363,7 @@ void custom_rules_compile(struct structural_set *set, const struct structural *r
 			  void *data)
 {
 	struct compiler c = { .set = set, .found = found, .data = data };
-	const struct level at = { path, NULL, 1 };
+	const struct level at = { .path = path, .times = 1 };
 
 	if (root == NULL || !root->has_rules)
 		return;

@@ -209,7 +209,10 @@ static void note_finding(void *data, const struct rule_finding *f)
 		   (int)strcspn(f->text, "\n("), f->text);
 }
 
-TEST(custom, expensive_rules_are_rejected)
+#define TEXT_WITH_VALUES                                                                           \
+	"{\"type\":\"string\",\"additionalProperties\":" RULES("{\"rule\":\"true\"}", "") "}"
+
+TEST(custom, expensive_or_untyped_rules_are_rejected)
 {
 	static const struct {
 		const char *schema, *want;
@@ -233,6 +236,10 @@ TEST(custom, expensive_rules_are_rejected)
 		{ RULES("{\"rule\":\"self.nothing\"}", ""),
 		  "properties[spec] rule: compilation failed: ERROR: <input>:1:5: undefined field "
 		  "'nothing'" },
+		{ TEXT_WITH_VALUES, "" },
+		{ RULES("{\"rule\":\"true\"}", ",\"c\":" TEXT_WITH_VALUES),
+		  "properties[spec].properties[c].additionalProperties : failed to convert to "
+		  "declType for CEL validation rules" },
 	};
 	scoped_arena a = { 0 };
 
