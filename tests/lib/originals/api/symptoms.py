@@ -770,7 +770,8 @@ def resources_of_a_pod_get_later_defaults(d):
     if d.level == "owners":
         fields = differing_fields(d)
     else:
-        fields = d.level == "object" and all(theirs == ABSENT for _, _, theirs in d.places) and [path for path, _, _ in d.places]
+        places = [place for place in d.places if place != (".status.qosClass", "Guaranteed", "Burstable")]  # By those limits.
+        fields = d.level == "object" and all(theirs == ABSENT for _, _, theirs in places) and [path for path, _, _ in places]
     return fields and all(field.startswith(".spec.resources.") and not any(values_at(d.request.body, field)) for field in fields)
 
 
