@@ -88,8 +88,10 @@ const struct field_set *managed_reset(struct arena *a, struct type t, const char
 		return reset_signing_request(a, subresource, set);
 	if (strcmp(subresource, "status") == 0)
 		return reset_by_status(a, t, set);
+	/* Like metav1.ResetObjectMetaForStatus, that subresource lets generateName change. */
 	if (strcmp(subresource, "ephemeralcontainers") == 0)
-		return field_set_only(a, set, "spec.ephemeralContainers");
+		return field_set_union(a, field_set_only(a, set, "spec.ephemeralContainers"),
+				       field_set_only(a, set, "metadata.generateName"));
 	if (k != NULL && (k->flags & KIND_STATUS_KEPT) != 0)
 		return field_set_without(a, set, "status");
 	return set;

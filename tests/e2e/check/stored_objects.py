@@ -251,6 +251,8 @@ def check_pods():
     must(pod.patch("/status", status={"ephemeralContainerStatuses": [ended]}))
     refuses("second_status_revives_no_container", pod.patch("/status", status={"ephemeralContainerStatuses": [ended, {"name": "e"}]}),
             "status.ephemeralContainerStatuses[0].state")
+    fields = owned(pod.patch("/ephemeralcontainers?fieldManager=debugger", metadata={"generateName": "a", "labels": {"a": "b"}}), "debugger")
+    check("ephemeral_containers_own_what_they_change", fields == [{"f:metadata": {"f:generateName": {}}}], fields)
     extended = {"resourceClaimName": "a", "requestMappings": [{"containerName": "c", "resourceName": "a.test/b", "requestName": "a"}]}
     refuses("claim_for_an_unrequested_resource", pod.patch("/status", status={"extendedResourceClaimStatus": extended}),
             "status.extendedResourceClaimStatus.requestMappings[0].resourceName")

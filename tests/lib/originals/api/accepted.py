@@ -21,7 +21,7 @@ DELIBERATE = {
         symptoms.unchanged_field_has_no_conflict, symptoms.unchanged_field_keeps_its_owners, symptoms.generation_needs_a_change,
         symptoms.immutable_field_compares_as_stored, symptoms.custom_object_is_checked_as_stored, symptoms.empty_key_is_no_key,
         symptoms.empty_list_is_not_set, symptoms.unchanged_field_stays_adopted, symptoms.last_answer_has_the_stored_form,
-        symptoms.last_answer_has_the_stored_bytes, symptoms.ephemeral_containers_own_no_metadata, symptoms.time_of_a_phase_compares_as_stored,
+        symptoms.last_answer_has_the_stored_bytes, symptoms.time_of_a_phase_compares_as_stored,
         symptoms.status_gets_the_defaults_of_the_stored_type, symptoms.pruned_field_is_required],
     "An error of the stored object refuses no update": [
         symptoms.stored_error_refuses_no_update, symptoms.stored_family_refuses_no_update, symptoms.stored_custom_error_refuses_no_update],

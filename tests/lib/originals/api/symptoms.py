@@ -75,7 +75,7 @@ def subresource_of(d):
 def is_ignored(d, field):
     """Whether this write cannot change the field, although Kubernetes changes its owners."""
     if subresource_of(d) == "ephemeralcontainers":
-        return field[:2] != ("f:spec", "f:ephemeralContainers")
+        return field[:2] not in (("f:spec", "f:ephemeralContainers"), ("f:metadata", "f:generateName"))
     if subresource_of(d) == "status":
         return field[0] != "f:status" and (d.kind.is_custom or d.kind.name == "ResourceClaim")
     return field[0] == "f:status" and (d.kind.name == "ServiceCIDR" or subresource_of(d) == "resize")
@@ -221,11 +221,6 @@ def unchanged_field_stays_adopted(d):
     applied = {field for manager, field in theirs if is_applier(d, manager)}
     return ours > theirs and all(manager.name == "before-first-apply" and field in applied and is_unchanged(d, manager, field)
                                  for manager, field in ours - theirs)
-
-
-def ephemeral_containers_own_no_metadata(d):
-    """In Kubernetes they own generateName, although they cannot change it."""
-    return subresource_of(d) == "ephemeralcontainers" and d.ours.is_success and differing_fields(d) == {".metadata.generateName"}
 
 
 def generation_needs_a_change(d):
