@@ -260,6 +260,29 @@ TEST(custom, expensive_or_untyped_rules_are_rejected)
 	}
 }
 
+TEST(custom, lists_without_a_type_are_converted_once)
+{
+	scoped_arena a = { 0 };
+	struct structural_set set = { .arena = &a };
+	const char *text =
+		"{\"x-kubernetes-preserve-unknown-fields\":true,\"properties\":{\"a\":" RULES(
+			"{\"rule\":\"true\"}", "") "}}";
+	const struct structural *root;
+	struct value schema;
+	scoped_buf out = { 0 };
+	size_t before;
+
+	for (int depth = 0; depth < 180; depth++)
+		text = arena_printf(&a, "{\"type\":\"array\",\"items\":%s}", text);
+	CHECK_OK(json_parse(&a, BYTES_STR(arena_printf(&a, OF_SPEC("%s"), text)), &schema));
+	CHECK_OK(structural_new(&set, &schema, &root));
+	before = a.used;
+	custom_rules_compile(&set, root, "", note_finding, &out);
+	CHECK_INT(out.len, 0);
+	CHECK(a.used - before < (size_t)1024 * 1024);
+	structural_set_deinit(&set);
+}
+
 TEST(custom, unknown_fields_are_pruned)
 {
 	static const struct {
