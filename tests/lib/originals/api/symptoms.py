@@ -392,9 +392,9 @@ def applied_empty_value_stays(d):
         is_missed = '"null"' in d.theirs.message or (is_present and {reason for _, reason in d.theirs.causes} == {"FieldValueRequired"})
         return d.theirs.status == 422 and is_missed and fields and fields <= places
     dropped = {field_name(path) for path in empty if trees.get(d.before, *path) and trees.get(d.theirs.content, *path) is None}
-    if d.kind.name == "ResourceClaim" and "status.allocation" in dropped:
-        dropped.add("status.devices")  # They go with their allocation.
     fields = {plain_field(field) for field, _ in d.ours.causes if field != "<nil>"}
+    if d.kind.name == "ResourceClaim" and "status.allocation" in dropped:
+        fields.discard("status.devices")  # Without an allocation, no device has a status.
     return d.ours.status == 422 and fields and all(any(f"{field}.".startswith(f"{gone}.") for gone in dropped) for field in fields)
 
 
@@ -443,7 +443,8 @@ def null_without_effect_has_no_owner(d):
     ours, theirs = owners.claims(d.ours.owners[0]), owners.claims(d.theirs.owners[0])
 
     def is_filled(field):
-        return any(not is_applier(d, manager) and other[:len(field)] == field for manager, other in ours)
+        has_content = any(value and isinstance(value, (dict, list)) for value in owners.values_of(d.ours.content, field))
+        return has_content and any(not is_applier(d, manager) and other[:len(field)] == field for manager, other in ours)
 
     return ours < theirs and all(is_applier(d, manager) and owners.values_of(d.request.body, field) == [None] and is_filled(field)
                                  for manager, field in theirs - ours)
@@ -759,13 +760,14 @@ def active_job_keeps_its_template(d):
 
 
 def resources_of_a_pod_get_later_defaults(d):
-    """They now follow admission, so they have no owner. They also include limits, and requests without limits."""
+    """They now follow admission, so they have no owner. They also include limits, which can change the QoS class, and requests without limits."""
     if d.kind.name != "Pod" or d.before:
         return False
     if d.level == "owners":
         fields = differing_fields(d)
     else:
-        places = [place for place in d.places if place != (".status.qosClass", "Guaranteed", "Burstable")]  # By those limits.
+        has_limits = any(path.startswith(".spec.resources.limits") for path, _, _ in d.places)
+        places = [place for place in d.places if not (has_limits and place == (".status.qosClass", "Guaranteed", "Burstable"))]
         fields = d.level == "object" and all(theirs == ABSENT for _, _, theirs in places) and [path for path, _, _ in places]
     return fields and all(field.startswith(".spec.resources.") and not any(values_at(d.request.body, field)) for field in fields)
 
