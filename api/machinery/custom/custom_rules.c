@@ -318,7 +318,8 @@ static void compile_all(struct compiler *c, const struct structural *s, const st
 
 	if (s == NULL || !s->has_rules)
 		return;
-	/* As in Kubernetes, only a rule above it makes a schema depend on the type of its parent. */
+	/* As in Kubernetes, the topmost rules get the type of their own schema, also if the parent's
+	 * type has none for them. */
 	if (self == NULL && s->rule_count > 0 && !at->is_below_rule)
 		self = custom_type(a, s, s->embedded, "selfType");
 	inner.is_below_rule = at->is_below_rule || s->rule_count > 0;

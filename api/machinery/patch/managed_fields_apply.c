@@ -531,17 +531,17 @@ static bool may_give_up_fields(const struct apply *p, const struct managed_entry
 }
 
 /*
- * An applied null leaves a container that other managers have filled. If such a null had an owner,
- * find_kept() would later take it for an applied {}.
+ * An applied null has no effect on a container that other managers have filled. If such a null had
+ * an owner, find_kept() would later take the null for an applied {}.
  */
-static const struct field_set *without_idle_nulls(const struct apply *p,
-						  const struct field_set *set)
+static const struct field_set *without_ignored_nulls(const struct apply *p,
+						     const struct field_set *set)
 {
 	struct arena *a = p->arena;
 	struct field_set others = { 0 };
 	const struct field_set *nulls, *filled;
 
-	if (!type_is_custom(p->type))
+	if (!type_is_custom(p->type) || p->entries.count == 1) /* Only the applier's entry. */
 		return set;
 	nulls = field_set_difference(a, set, apply_valued_set(a, p->type, p->applied));
 	if (nulls == NULL)
@@ -587,7 +587,7 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 				    value_need_object(p->result, &merged, "metadata"), NULL));
 	else
 		TRY(codec_normalize(p->result, p->type, &merged, NULL));
-	own->set = managed_strip(a, without_idle_nulls(p, set));
+	own->set = managed_strip(a, without_ignored_nulls(p, set));
 	/* The time is that of the last apply that changed the object. */
 	if (p->live == NULL || !value_equal(a, p->live, &merged))
 		own->time = BYTES_STR(arena_strdup(a, p->update->time));

@@ -303,7 +303,7 @@ TEST(strategy_service, numbers_are_from_the_ranges_of_the_cluster)
 			       BYTES_STR("10.50.0.")));
 }
 
-/* Or the first error. */
+/* Returns the first error instead if the write is refused. */
 static const char *policy_and_families(struct arena *a, const struct allocation_case *c)
 {
 	struct api_request r;
