@@ -20,6 +20,7 @@ INSTALLED_PROGRAMS = "tripod tripod-fence tripod-pause"
 SCRIPT_PROGRAMS = f"{INSTALLED_PROGRAMS} $(filter-out $(fuzz_programs),$(EXTRA_PROGRAMS)) dist/tripod-master.service"
 SCRIPT_LIMIT_S = 600
 SCRIPT_CORES = 0.3  # Until it is measured.
+MACHINE_SCRIPT_CORES = 1  # The same for a script that builds packages or boots machines.
 SEARCH_S = 600
 # Fuzz drivers for what arrives without credentials, and for the content of images.
 EXPOSED_DRIVERS = "agent api dns edge image jwt layer login request wire".split()
@@ -94,8 +95,8 @@ def script_test(script: Path, top: Path, declared: dict[str, str], part: str) ->
     )
     if path.startswith("long/"):
         job.name = f"long/e2e/{path.removeprefix('long/')}"
-        if declared.get("sanitized") == "no":  # It builds packages or boots machines.
-            job.cores = min(2, CORES)
+        if declared.get("sanitized") == "no":
+            job.cores = MACHINE_SCRIPT_CORES
     else:
         job.environment = {"OPENSSL_CONF": str(TREE / "tests/runner/openssl.cnf")}
     if "lasts" in declared:
