@@ -99,15 +99,6 @@ static const struct cel_type *of_map(struct arena *a, const struct structural *s
 	return t;
 }
 
-static bool is_required(const struct structural *s, const char *name)
-{
-	for (uint32_t i = 0; i < s->required_count; i++) {
-		if (strcmp(s->required[i], name) == 0)
-			return true;
-	}
-	return false;
-}
-
 static void add_field(struct builder *b, const char *key, const struct cel_type *type)
 {
 	const char *name = cel_escape(b->arena, key);
@@ -150,28 +141,47 @@ static void add_meta(struct builder *b, const char *name)
 	add_field(b, "metadata", build_object(&meta, arena_printf(b->arena, "%s.metadata", name)));
 }
 
+/* An object is at least as large as its members without a default that it must have. */
+static void add_property(struct builder *b, const struct structural_property *property,
+			 bool is_required, const char *parent)
+{
+	const char *key = property->name;
+	const struct structural *s = property->schema;
+	scoped_arena scratch = { 0 };
+	const struct cel_type *t;
+
+	/* Rules cannot reach this property, and those below it get a type of their own. Keeping
+	 * both types would multiply the memory by the depth of such properties. */
+	if (cel_escape(&scratch, key) == NULL)
+		t = is_required ? custom_type(&scratch, s, s->embedded, "") : NULL;
+	else
+		t = custom_type(b->arena, s, s->embedded,
+				arena_printf(b->arena, "%s.%s", parent, key));
+	add_field(b, key, t);
+	if (t != NULL && is_required && !s->has_default)
+		b->min_size += strlen(key) + t->min_size + 4;
+}
+
 static const struct cel_type *of_object(struct arena *a, const struct structural *s, bool resource,
 					const char *name)
 {
 	struct builder b = { .arena = a, .min_size = 2 };
+	struct map required = { 0 };
 
 	if (s->additional != NULL)
 		return of_map(a, s, name);
 	b.fields = arena_alloc(a, (s->property_count + 4) * sizeof(*b.fields));
 	if (resource)
 		add_meta(&b, name);
+	for (uint32_t i = 0; i < s->required_count; i++)
+		map_set(&required, BYTES_STR(s->required[i]), &b);
 	for (uint32_t i = 0; i < s->property_count; i++) {
-		const char *key = s->properties[i].name;
-		const struct structural *p = s->properties[i].schema;
-		const struct cel_type *t;
+		const struct bytes key = BYTES_STR(s->properties[i].name);
 
-		if (resource && structural_is_meta(BYTES_STR(key)))
-			continue;
-		t = custom_type(a, p, p->embedded, arena_printf(a, "%s.%s", name, key));
-		add_field(&b, key, t);
-		if (t != NULL && is_required(s, key) && !p->has_default)
-			b.min_size += strlen(key) + t->min_size + 4;
+		if (!resource || !structural_is_meta(key))
+			add_property(&b, &s->properties[i], map_get(&required, key) != NULL, name);
 	}
+	map_deinit(&required);
 	return build_object(&b, name);
 }
 

@@ -283,6 +283,36 @@ TEST(custom, lists_without_a_type_are_converted_once)
 	structural_set_deinit(&set);
 }
 
+TEST(custom, properties_that_rules_cannot_name_keep_one_type)
+{
+	scoped_arena a = { 0 };
+	struct structural_set set = { .arena = &a };
+	const char *text = "\"a\":{\"type\":\"string\"}";
+	const struct structural *root;
+	struct value schema;
+	scoped_buf out = { 0 };
+	size_t before;
+
+	for (int i = 0; i < 500; i++)
+		text = arena_printf(&a, "%s,\"a%d\":{\"type\":\"string\"}", text, i);
+	for (int depth = 0; depth < 90; depth++)
+		text = arena_printf(&a,
+				    "\"a b\":{\"type\":\"object\",\"required\":[\"a b\"],"
+				    "\"x-kubernetes-validations\":[{\"rule\":\"true\"}],"
+				    "\"properties\":{%s}}",
+				    text);
+	text = arena_printf(&a, "{\"type\":\"object\",\"properties\":{%s}}", text);
+	CHECK_OK(json_parse(&a, BYTES_STR(text), &schema));
+	CHECK_OK(structural_new(&set, &schema, &root));
+	before = a.used;
+	custom_rules_compile(&set, root, "", note_finding, &out);
+	CHECK_INT(out.len, 0);
+	CHECK(a.used - before < (size_t)1024 * 1024);
+	/* {"a b":…} has 9 bytes more than its member, and the innermost object is {}. */
+	CHECK_INT(custom_type(&a, root->properties[0].schema, false, "")->min_size, 89 * 9 + 2);
+	structural_set_deinit(&set);
+}
+
 TEST(custom, unknown_fields_are_pruned)
 {
 	static const struct {
