@@ -81,16 +81,17 @@ def declarations(script: Path) -> dict[str, str]:
     return found
 
 
-def needs_of(declared: dict[str, str], part: str) -> list[str]:
-    words = (word.rpartition(":") for word in declared.get("needs", "").split())
-    return [need for parts, _, need in words if fnmatch.fnmatchcase(part, parts or "*")]
+def words_of(declared: dict[str, str], key: str, part: str) -> list[str]:
+    """Those of a declaration that apply to this part."""
+    words = (word.rpartition(":") for word in declared.get(key, "").split())
+    return [value for parts, _, value in words if fnmatch.fnmatchcase(part, parts or "*")]
 
 
 def script_test(script: Path, top: Path, declared: dict[str, str], part: str) -> Test:
     path = script.relative_to(top).as_posix()
     job = Job(
         f"e2e/{path}", [str(script)], pool=Pool.WAITING, after=[builds.RELEASE], cores=SCRIPT_CORES,
-        exclusive=frozenset(declared.get("exclusive", "").split()),
+        exclusive=frozenset(words_of(declared, "exclusive", part)),
         limit_s=int(declared.get("time-limit", SCRIPT_LIMIT_S)),
     )
     if path.startswith("long/"):
@@ -109,7 +110,8 @@ def script_test(script: Path, top: Path, declared: dict[str, str], part: str) ->
         job.command.append(part)
     rows = (subjects for start, subjects in SCRIPT_SUBJECTS.items() if path.startswith(start))
     subjects = [f"tests/e2e/{path}", *next(rows, [script.parent.name])]
-    test = Test(job, subjects, needs=needs_of(declared, part), is_quick=declared.get("quick") == "yes")
+    test = Test(job, subjects, needs=words_of(declared, "needs", part))
+    test.is_quick = declared.get("quick") == "yes"
     test.is_basic = path in BASIC_SCRIPTS
     test.takes_any_build = "sanitized" not in declared
     if declared.get("sanitized") == "yes":
