@@ -18,6 +18,13 @@ fail() { # NAME [WHY]
 	# shellcheck disable=SC2034
 	failed=1
 }
+# For the trap of INT and TERM. The runner repeats its interrupt, which must not cut the trap EXIT short.
+end_interrupted() {
+	trap '' INT TERM
+	# shellcheck disable=SC2034
+	failed=1
+	exit 1
+}
 # check NAME COMMAND...: passes if the command succeeds; otherwise shows the end of its output.
 check() {
 	local check_output

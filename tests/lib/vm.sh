@@ -84,13 +84,14 @@ sys.exit(int(status) if found else 255)' "$1" "${2:-127.0.0.1}"
 vm_answers() { # [ADDRESS]
 	timeout 10 ip netns exec "$vm_namespace" bash -c 'exec 3<>/dev/tcp/$0/23 && echo "echo up; exit" >&3 && grep -q up <&3' "${1:-127.0.0.1}"
 }
+# In a session of its own, QEMU outlives an interrupt, and the trap EXIT can still read the machine's logs.
 vm_boot() { # ROOT PARAMETER...
 	local root=$1
 
 	shift
 	[ -e "$root.img" ] || { vm_write_init "$root" && mke2fs -q -t ext4 -d "$root" "$root.img" 4G; } || return
 	ip netns add "$vm_namespace" && in_vm_namespace ip link set lo up || return
-	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 2G -nodefaults -display none -no-reboot \
+	setsid ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 2G -nodefaults -display none -no-reboot \
 		-serial "file:$root.console" -kernel "$root/boot/vmlinux" -initrd "$root/boot/initrd" \
 		-append "$vm_parameters panic=-1 next=/vm-init $*" \
 		-drive "file=$root.img,format=raw,if=virtio,cache=unsafe" \

@@ -139,9 +139,10 @@ machine_lease() {
 	stop_dhcp
 	start_dhcp
 }
-# A power cut only kills QEMU, so its writes need not reach this machine's disk.
+# A power cut only kills QEMU, so its writes need not reach this machine's disk. In a session of its own, QEMU outlives
+# the interrupt at the time limit, and the trap EXIT can still read the machine's logs.
 machine_start() {
-	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 1G -nodefaults -display none \
+	setsid ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 1G -nodefaults -display none \
 		-serial "file:$machines_root-$1.console" -kernel "$machines_root/boot/vmlinux" -initrd "$machines_root/boot/initrd" \
 		-append "$vm_parameters sysrq_always_enabled systemd.hostname=m$1" \
 		-drive "file=$machines_root-$1.img,format=raw,if=virtio,cache=unsafe" -monitor "unix:$machines_root-$1.monitor,server,nowait" \

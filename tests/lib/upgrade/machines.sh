@@ -15,7 +15,7 @@ architecture=$(dpkg --print-architecture)
 series=$("$BUILD/tripod" version | grep -oP '^tripod \K\d+\.\d+')
 declare -A managers
 trap 'end; exit $failed' EXIT
-trap 'failed=1; exit' INT TERM
+trap end_interrupted INT TERM
 
 end() {
 	[ $failed = 0 ] || for system in "${!systemd_starters[@]}"; do

@@ -25,7 +25,7 @@ DIR=$(mktemp -d /tmp/tripod-replicated.XXXXXX)
 root=$DIR/root
 replicated_runtime=crun # In emulation runc takes five times as long to start a process.
 trap 'replicated_end' EXIT
-trap 'failed=1; exit' INT TERM
+trap end_interrupted INT TERM
 
 replicated_end() {
 	local status=$? n
