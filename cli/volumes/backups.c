@@ -3,11 +3,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/os/system_clock.h"
 #include "base/rand.h"
 #include "cli/output/listing.h"
 #include "cli/volumes/volumes.h"
 
 #define SECRETS "/api/v1/namespaces/" VOLUME_REPOSITORY_NAMESPACE "/secrets"
+
+/* How long the result of a restore is kept for its command, which may have been killed. */
+#define RESULT_KEPT_MS 10000
 
 static int compare_backups(const void *x, const void *y)
 {
@@ -102,7 +106,22 @@ const char *backups_describe(struct arena *a, const struct value *backup)
 									 : "taken while in use"));
 }
 
-/* A repository serves one request at a time. */
+/* Removing the request lets the next command in. If that fails, the command waits a little longer. */
+static struct err *take_result(const struct claim_call *c, const char *path, struct value *secret,
+			       const struct value *request)
+{
+	value_remove(value_path(secret, "metadata.annotations"), VOLUME_RESTORE_NOTE);
+	err_free(object_request(c, "PUT", path, secret, NULL));
+	if (value_is(value_get(request, "state"), "done"))
+		return NULL;
+	return err_new(ERR_IO, "%s",
+		       terminal_printable(c->a, value_get_cstr(c->a, request, "message")));
+}
+
+/*
+ * A repository serves one request at a time. A command whose result is overwritten asks again, so
+ * commands that did not leave each other's results alone would repeat their restores without end.
+ */
 struct err *backups_restore(const struct claim_call *c, const char *secret, const char *backup,
 			    const struct value *holder, const char *target)
 {
@@ -113,6 +132,7 @@ struct err *backups_restore(const struct claim_call *c, const char *secret, cons
 			  { "namespace", value_str(c->ns) }, { "pod", uid },
 			  { "target", value_str(target) }, { "backup", value_str(backup) });
 	struct wait w = { INT64_MAX, VOLUMES_POLL_MS, "restic to restore the backup" };
+	uint64_t kept_until_ms = system_monotonic_ms() + RESULT_KEPT_MS;
 
 	for (;; wait_again(&w)) {
 		scoped_arena a = { 0 };
@@ -121,14 +141,14 @@ struct err *backups_restore(const struct claim_call *c, const char *secret, cons
 
 		TRY(object_request(&turn, "GET", path, NULL, &stored));
 		request = volume_document_get(&a, &stored, VOLUME_RESTORE_NOTE);
-		if (!value_empty(&request) && value_get(&request, "state") == NULL)
+		if (!value_empty(&request) && value_get(&request, "state") == NULL) {
+			kept_until_ms = system_monotonic_ms() + RESULT_KEPT_MS;
 			continue;
+		}
 		if (value_same_text(&request, &task, "id"))
-			return value_is(value_get(&request, "state"), "done")
-				       ? NULL
-				       : err_new(ERR_IO, "%s",
-						 terminal_printable(&a, value_get_cstr(&a, &request,
-										       "message")));
+			return take_result(&turn, path, &stored, &request);
+		if (!value_empty(&request) && system_monotonic_ms() < kept_until_ms)
+			continue;
 		volume_document_set(&a, &stored, VOLUME_RESTORE_NOTE, &task);
 		TRY(error_unless(object_request(&turn, "PUT", path, &stored, NULL), ERR_CONFLICT));
 	}
