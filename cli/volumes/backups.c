@@ -110,7 +110,7 @@ const char *backups_describe(struct arena *a, const struct value *backup)
 static struct err *take_result(const struct claim_call *c, const char *path, struct value *secret,
 			       const struct value *request)
 {
-	value_remove(value_path(secret, "metadata.annotations"), VOLUME_RESTORE_NOTE);
+	value_remove(metadata_annotations(secret), VOLUME_RESTORE_NOTE);
 	err_free(object_request(c, "PUT", path, secret, NULL));
 	if (value_is(value_get(request, "state"), "done"))
 		return NULL;
