@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: the life of a key. The device changes to a new key only when the Node shows it, so the old one
- * keeps working while no master answers. An agent that ends in between publishes the old one again.
+ * keeps working while no master answers. An agent that ends in between finds a wrong key in its Node.
  */
 #include "agent/network/wireguard/wg_renewal.h"
 
@@ -10,8 +10,19 @@
 
 /* A node that is down may only be cut off from the masters, and would miss the new key. */
 #define POSTPONE_S ((int64_t)7 * 86400)
-/* Bounds the renewals that a node causes which copies every key. */
-#define COPIED_PAUSE_S 60
+/* Bounds the renewals that someone causes who copies or overwrites every key. */
+#define PAUSE_S 60
+
+/*
+ * While the Node showed another key, peers forgot our session and endpoint. They cannot call a node
+ * behind NAT, whose kernel keeps that session for two minutes unless the key changes.
+ */
+static enum wg_renewal_action repair_node(const struct wg_renewal *r)
+{
+	if (r->node->behind_nat && !r->member_down && r->since_renewal_s >= PAUSE_S)
+		return WG_KEY_RENEW;
+	return WG_KEY_PUBLISH;
+}
 
 enum wg_renewal_action wg_renewal_step(const struct wg_renewal *r)
 {
@@ -20,9 +31,9 @@ enum wg_renewal_action wg_renewal_step(const struct wg_renewal *r)
 	if (wg_key_is_set(&r->next))
 		return wg_key_eq(&r->node->key, &r->next) ? WG_KEY_SWITCH : WG_KEY_PUBLISH;
 	if (!wg_key_eq(&r->node->key, &r->key))
-		return WG_KEY_PUBLISH;
+		return repair_node(r);
 	/* Agents that start later cannot tell the copy from the original. */
-	if (r->key_copied && r->since_renewal_s >= COPIED_PAUSE_S)
+	if (r->key_copied && r->since_renewal_s >= PAUSE_S)
 		return WG_KEY_RENEW;
 	if (left_s > WG_KEY_LIFETIME_S + POSTPONE_S) /* The clock was wrong. */
 		return WG_KEY_RENEW;

@@ -402,7 +402,7 @@ TEST(wireguard, the_device_takes_a_new_key_only_when_the_node_shows_it)
 		enum wg_renewal_action action;
 		int days_left;
 		uint8_t shown, next;
-		bool down, copied;
+		bool down, copied, nat;
 		int since_s;
 	} cases[] = {
 		{ WG_KEY_KEEP, 30, 1 },
@@ -416,10 +416,17 @@ TEST(wireguard, the_device_takes_a_new_key_only_when_the_node_shows_it)
 		{ WG_KEY_RENEW, -7, 1, .down = true },
 		{ WG_KEY_KEEP, 30, 1, .copied = true, .since_s = 59 },
 		{ WG_KEY_RENEW, 30, 1, .copied = true, .since_s = 60 },
+		{ WG_KEY_KEEP, 30, 1, .nat = true, .since_s = 60 },
+		{ WG_KEY_RENEW, 30, 0, .nat = true, .since_s = 60 },
+		{ WG_KEY_RENEW, 30, 2, .nat = true, .since_s = 60 },
+		{ WG_KEY_PUBLISH, 30, 2, .nat = true, .since_s = 59 },
+		{ WG_KEY_PUBLISH, 30, 2, .nat = true, .down = true, .since_s = 60 },
+		{ WG_KEY_PUBLISH, 30, 2, .since_s = 60 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const struct wg_node node = { .key = { { cases[i].shown } },
+					      .behind_nat = cases[i].nat,
 					      .renew_s = NOW_S + cases[i].days_left * DAY_S };
 		const struct wg_renewal r = { .node = &node,
 					      .key = { { 1 } },
