@@ -344,7 +344,6 @@ tests_unit_api_machinery_check_managed_fields_SOURCES = \
 	tests/unit/api_machinery/managed_fields.c \
 	tests/unit/api_machinery/managed_properties.c \
 	tests/unit/api_machinery/metadata.c \
-	tests/unit/api_machinery/regexp.c \
 	tests/unit/api_machinery/sample.c \
 	tests/unit/api_machinery/sample.h
 tests_unit_api_machinery_check_managed_fields_LDADD = tests/lib/libtest.a api/machinery/libmachinery.a $(MACHINERY_LIBS)

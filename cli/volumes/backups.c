@@ -106,7 +106,7 @@ const char *backups_describe(struct arena *a, const struct value *backup)
 									 : "taken while in use"));
 }
 
-/* Removing the request lets the next command in. If that fails, the command waits a little longer. */
+/* Removes the request. If that fails, the next command only waits for RESULT_KEPT_MS. */
 static struct err *take_result(const struct claim_call *c, const char *path, struct value *secret,
 			       const struct value *request)
 {

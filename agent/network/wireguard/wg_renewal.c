@@ -10,7 +10,7 @@
 
 /* A node that is down may only be cut off from the masters, and would miss the new key. */
 #define POSTPONE_S ((int64_t)7 * 86400)
-/* Bounds the renewals that someone causes who copies or overwrites every key. */
+/* Bounds the renewals if every new key is copied or overwritten. */
 #define PAUSE_S 60
 
 /*
