@@ -123,23 +123,28 @@ static struct err *take_result(const struct claim_call *c, const char *path, str
  * commands that did not leave each other's results alone would repeat their restores without end.
  */
 struct err *backups_restore(const struct claim_call *c, const char *secret, const char *backup,
-			    const struct value *holder, const char *target)
+			    const struct value *holder, const struct value *policy)
 {
 	const char *path = arena_printf(c->a, SECRETS "/%s", secret);
 	const struct value uid = value_str(metadata_uid(c->a, holder));
-	const struct value task =
-		OBJECT_OF(c->a, { "id", uid }, { "action", value_str("restore") },
-			  { "namespace", value_str(c->ns) }, { "pod", uid },
-			  { "target", value_str(target) }, { "backup", value_str(backup) });
+	const struct value task = OBJECT_OF(c->a, { "id", uid }, { "action", value_str("restore") },
+					    { "namespace", value_str(c->ns) }, { "pod", uid },
+					    { "target", value_str(metadata_name(c->a, policy)) },
+					    { "backup", value_str(backup) });
 	struct wait w = { INT64_MAX, VOLUMES_POLL_MS, "restic to restore the backup" };
 	uint64_t kept_until_ms = system_monotonic_ms() + RESULT_KEPT_MS;
 
 	for (;; wait_again(&w)) {
 		scoped_arena a = { 0 };
 		const struct claim_call turn = claim_call_in(c, &a);
-		struct value stored, request;
+		struct value stored, stored_policy, request;
 
 		TRY(object_request(&turn, "GET", path, NULL, &stored));
+		/*
+		 * A further request would empty the volume that another command has filled. If that
+		 * command takes over after this check, its writes to the Secret make ours fail.
+		 */
+		TRY(users_reload_policy(&turn, policy, &stored_policy));
 		request = volume_document_get(&a, &stored, VOLUME_RESTORE_NOTE);
 		if (!value_empty(&request) && value_get(&request, "state") == NULL) {
 			kept_until_ms = system_monotonic_ms() + RESULT_KEPT_MS;

@@ -72,14 +72,14 @@ static struct err *ask_node(const struct claim_call *c, const struct value *pod,
 }
 
 struct err *holder_run(const struct claim_call *c, const char *name, struct value task,
-		       struct wait mount, struct value *ret)
+		       const struct value *policy, struct wait mount, struct value *ret)
 {
 	struct wait work = { INT64_MAX, VOLUMES_POLL_MS, "the node to read and write the volume" };
 
 	for (;;) {
 		scoped_arena a = { 0 };
 		const struct claim_call turn = claim_call_in(c, &a);
-		struct value pod, answer;
+		struct value pod, stored, answer;
 		const struct value *state;
 
 		TRY(object_request(&turn, "GET", claim_path(&turn, "pods", name), NULL, &pod));
@@ -89,6 +89,9 @@ struct err *holder_run(const struct claim_call *c, const char *name, struct valu
 				ERR_CONFLICT, "pod %s has failed: %s", name,
 				terminal_printable(
 					&a, value_cstr(&a, value_path(&pod, "status.message"))));
+		/* A node that has forgotten the task begins it again, and empties the volume. */
+		if (policy != NULL)
+			TRY(users_reload_policy(&turn, policy, &stored));
 		TRY(ask_node(&turn, &pod, value_copy(&a, &task), &answer));
 		state = value_get(&answer, "state");
 		if (value_is(state, "done")) {
@@ -113,7 +116,7 @@ struct err *holder_inspect(const struct claim_call *c, const char *name, const c
 	TRY(holder_run(c, name,
 		       OBJECT_OF(c->a, { "id", value_str(id) }, { "action", value_str("inspect") },
 				 { "source", value_str(claim) }),
-		       mount, &answer));
+		       NULL, mount, &answer));
 	*ret_empty = value_true(value_get(&answer, "empty"));
 	return NULL;
 }

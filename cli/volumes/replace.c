@@ -105,10 +105,7 @@ static struct err *enter_phase(struct replacer *r, const char *phase)
 	value_set_str(r->a, &next, "phase", phase);
 	value_set_str(r->a, &next, "after", metadata_resource_version(r->a, &r->policy));
 	do {
-		TRY(object_get(r->c, make_policy_path(r), &stored));
-		if (!value_same_text(metadata_annotations(&stored),
-				     metadata_annotations(&r->policy), VOLUME_REPLACEMENT_NOTE))
-			return err_new(ERR_CANCELED, "another command has taken over the claim");
+		TRY(users_reload_policy(r->c, &r->policy, &stored));
 		volume_document_set(r->a, &stored, VOLUME_REPLACEMENT_NOTE, &next);
 		e = object_request(r->c, "PUT", make_policy_path(r), &stored, &r->policy);
 	} while (e != NULL && e->code == ERR_CONFLICT && wait_retry(&w, e));
@@ -228,7 +225,7 @@ static struct err *copy_volume(struct replacer *r, const struct value *holder)
 					      { "source", value_str(r->c->name) },
 					      { "target", value_str(r->name) });
 
-	TRY(holder_run(r->c, r->name, task, claim_wait(r->c, "the volumes"), &answer));
+	TRY(holder_run(r->c, r->name, task, &r->policy, claim_wait(r->c, "the volumes"), &answer));
 	return value_true(value_get(&answer, "consistent"))
 		       ? NULL
 		       : err_new(ERR_CONFLICT, "a pod has used the claim during the copy");
@@ -256,7 +253,7 @@ static struct err *fill_volume(struct replacer *r)
 	progress("writing the data to the volume %s", get_text(r, "newVolume"));
 	TRY(is_move(r) ? copy_volume(r, &holder)
 		       : backups_restore(r->c, get_text(r, "repository"), get_text(r, "backup"),
-					 &holder, r->name));
+					 &holder, &r->policy));
 	return enter_phase(r, "filled");
 }
 
@@ -402,6 +399,9 @@ static struct err *run_replacements(struct replacers *set)
 	if (!is_reversible(set))
 		return err_wrap(e, "the new volume is complete, but the command must be repeated");
 	left = cancel_replacements(set);
+	/* The other command may have caused the error, and may have changed the claim. */
+	if (left != NULL && left->code == ERR_CANCELED)
+		return err_wrap(e, "%s", left->message);
 	if (left != NULL)
 		progress("warning: run 'tripod volumes cancel %s -n %s': %s", c->name, c->ns,
 			 left->message);

@@ -69,6 +69,16 @@ struct err *users_check(const struct claim_call *c, const struct value *pods, st
 	return NULL;
 }
 
+struct err *users_reload_policy(const struct claim_call *c, const struct value *policy,
+				struct value *ret)
+{
+	TRY(object_get(c, arena_printf(c->a, POLICIES "/%s", metadata_name(c->a, policy)), ret));
+	if (!value_same_text(metadata_annotations(ret), metadata_annotations(policy),
+			     VOLUME_REPLACEMENT_NOTE))
+		return err_new(ERR_CANCELED, "another command has taken over the claim");
+	return NULL;
+}
+
 struct value users_policy(const struct claim_call *c)
 {
 	const char *name = claim_derived_name(c, "new");

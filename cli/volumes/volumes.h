@@ -58,9 +58,12 @@ struct err *error_unless(struct err *e, enum err_code harmless) MUST_CHECK;
 struct err *holder_create(const struct claim_call *c, const char *name,
 			  const struct value *const *claims,
 			  const struct value *placement) MUST_CHECK;
-/* Waits for the pod's volumes, and for the end of the task. TIMEOUT: they were not mounted. */
+/*
+ * Waits for the pod's volumes, and for the end of the task. TIMEOUT: they were not mounted. A task that
+ * writes needs a `policy` for users_reload_policy; otherwise that is NULL.
+ */
 struct err *holder_run(const struct claim_call *c, const char *name, struct value task,
-		       struct wait mount, struct value *ret) MUST_CHECK;
+		       const struct value *policy, struct wait mount, struct value *ret) MUST_CHECK;
 struct err *holder_inspect(const struct claim_call *c, const char *name, const char *claim,
 			   struct wait mount, bool *ret_empty) MUST_CHECK;
 
@@ -74,6 +77,9 @@ struct err *users_check(const struct claim_call *c, const struct value *pods,
 /* The ValidatingAdmissionPolicy that refuses new pods with the claim, and a new claim of its name. */
 struct value users_policy(const struct claim_call *c);
 #define POLICIES "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
+/* CANCELED: the stored one no longer has the state that this command has written to `policy`. */
+struct err *users_reload_policy(const struct claim_call *c, const struct value *policy,
+				struct value *ret) MUST_CHECK;
 /* Puts that policy into force; `claim` is a valid one of that name. */
 struct err *users_block(const struct claim_call *c, const struct value *claim) MUST_CHECK;
 /* Deletes the pods without a grace period with one of a second. They would vanish while they still write. */
@@ -118,8 +124,8 @@ struct err *backups_list(const struct claim_call *c, const char *ns, const char 
 bool backups_share_moment(const struct value *one, const struct value *other);
 const char *backups_name_siblings(struct arena *a, const struct value *backup); /* "" = none. */
 const char *backups_describe(struct arena *a, const struct value *backup);
-/* Has the controller restore a backup to the claim `target` of a holder. */
+/* Has the controller restore a backup to the temporary claim of `policy`, which `holder` mounts. */
 struct err *backups_restore(const struct claim_call *c, const char *secret, const char *backup,
-			    const struct value *holder, const char *target) MUST_CHECK;
+			    const struct value *holder, const struct value *policy) MUST_CHECK;
 
 #endif
