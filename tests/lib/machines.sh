@@ -10,6 +10,8 @@
 #   kube 1 get nodes                kubectl with the kubeconfig of machine 1
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# Nodes of the same name have the same cgroup, also those of other scripts.
+[ -n "${OUTER_NAMESPACES:-}" ] || CPU_SHARES=1024 exec "$tree/tests/lib/confine" "$0" "$@"
 . "$tree/tests/lib/check.sh"
 BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
@@ -51,7 +53,6 @@ trap 'failed=1; exit 1' INT TERM
 machines_up() {
 	local m
 
-	needs_exclusive node-cgroups # Nodes of the same name have the same cgroup, which `tripod reset` empties.
 	ip netns add "$TAG-bridge"
 	ip -n "$TAG-bridge" link add br0 type bridge
 	ip -n "$TAG-bridge" link set br0 up

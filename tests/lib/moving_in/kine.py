@@ -10,7 +10,7 @@ import yaml
 from migration import encode_files, make_certificate, run, write_kubeconfig
 from rival import REGISTRY, wait_for
 from rival.distribution import Distribution
-from rival.machine import CONFINEMENT, GATEWAY
+from rival.machine import COVER_KERNEL, GATEWAY
 
 SERVER, AGENT = "/var/lib/rancher/k3s/server", "/var/lib/rancher/k3s/agent"
 CERTIFICATE, KEY, KUBECONFIG = (f"{SERVER}/{name}" for name in ("kube.crt", "kube.key", "admin.conf"))
@@ -77,7 +77,7 @@ class Kine(Distribution):
         daemon("kube-controller-manager", *alone, "--root-ca-file", CERTIFICATE)
         daemon("kube-scheduler", *alone)
         daemon("kube-proxy", "--kubeconfig", KUBECONFIG, "--conntrack-max-per-core", "0")  # That limit is one of the whole kernel.
-        machine.supervise("kubelet", CONFINEMENT / "cover-kernel", self.site.find("kubelet"), "--kubeconfig", KUBECONFIG,
+        machine.supervise("kubelet", COVER_KERNEL, self.site.find("kubelet"), "--kubeconfig", KUBECONFIG,
                           "--config", f"{AGENT}/kubelet.json", "--node-ip", machine.address)
 
     def leaders(self):

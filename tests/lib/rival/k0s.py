@@ -8,7 +8,7 @@ from pathlib import Path
 from servers import run
 
 from .distribution import Distribution
-from .machine import CONFINEMENT
+from .machine import COVER_KERNEL
 from .site import REGISTRY
 from .waiting import wait_for
 
@@ -28,7 +28,7 @@ enable_unprivileged_ports = true
 endpoint = ["http://{REGISTRY}"]
 """
 KUBELET = f"""#!/bin/sh
-exec {CONFINEMENT}/cover-kernel /usr/local/bin/kubelet "$@"
+exec {COVER_KERNEL} /usr/local/bin/kubelet "$@"
 """
 
 

@@ -9,7 +9,8 @@ from pathlib import Path
 from servers import run
 
 HERE = Path(__file__).resolve().parent
-CONFINEMENT = HERE.parent / "originals/kubelet"
+CONFINE = HERE.parent / "confine"
+COVER_KERNEL = HERE.parent / "originals/kubelet/cover-kernel"
 GATEWAY = "10.0.0.254"
 SERVICES = "10.96.0.0/12"
 ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "HOME": "/run"}
@@ -43,7 +44,7 @@ class Machine:
     def power_on(self):
         """In a session of its own, the machine survives Ctrl-C until its logs are read."""
         disk = self.disk.fileno()
-        self.confine = subprocess.Popen([CONFINEMENT / "confine", HERE / "boot", self.name, self.address, GATEWAY, f"/proc/self/fd/{disk}"],
+        self.confine = subprocess.Popen([CONFINE, HERE / "boot", self.name, self.address, GATEWAY, f"/proc/self/fd/{disk}"],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=ENVIRONMENT, pass_fds=[disk], start_new_session=True)
         if not self.confine.stdout.readline():
             raise RuntimeError(f"{self.name} does not boot")

@@ -16,7 +16,7 @@ from pathlib import Path
 import image
 from servers import run
 
-from .machine import CONFINEMENT, GATEWAY, HERE, Machine
+from .machine import CONFINE, GATEWAY, HERE, Machine
 from .waiting import wait_for
 
 REGISTRY_PORT = 5000
@@ -28,7 +28,7 @@ def confine_self():
     if "OUTER_NAMESPACES" not in os.environ:
         if os.geteuid() != 0:
             sys.exit("run this as root")
-        os.execv(CONFINEMENT / "confine", ["confine", sys.executable, "-B", *sys.argv])
+        os.execv(CONFINE, ["confine", sys.executable, "-B", *sys.argv])
 
 
 def join_search_path(directories):
