@@ -134,7 +134,7 @@ def script_tests(top: Path) -> list[Test]:
 
 def in_build(script: Test, directory: str, wrapper: list[str]) -> Test:
     """The same script with the slower programs of another build directory."""
-    job = replace(script.job, after=[builds.name_of(directory)], limit_s=LIMIT_S)
+    job = replace(script.job, after=[builds.name_of(directory)], limit_s=2 * script.job.limit_s)
     job.command = ["env", f"BUILD={BUILD / directory}", *wrapper, *job.command]
     return Test(job, script.subjects, (directory, SCRIPT_PROGRAMS), script.needs)
 

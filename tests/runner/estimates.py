@@ -18,7 +18,9 @@ def estimate(job: Job, table: Table, cores: int) -> None:
     for name, cost in [(job.name, 1), (job.name.removeprefix(SANITIZED), SANITIZED_COST)]:
         row = table.get(name)
         if row and row.is_complete:
-            job.expected_s = max(row.seconds, 1)
+            cpu_seconds = cost * row.cpu_seconds
+            # A script waits for the further work, too.
+            job.expected_s = max(row.seconds + cpu_seconds - row.cpu_seconds, 1)
             if job.pool is Pool.WAITING:
-                job.cores = min(MARGIN * cost * row.cpu_seconds / job.expected_s, cores)
+                job.cores = min(MARGIN * cpu_seconds / job.expected_s, cores)
             return
