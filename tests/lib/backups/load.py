@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """ConfigMaps for tests/e2e/long/backups.
 
-backup_load.py write HOST PKI      ten a second; prints name, start and end of each acknowledged one
-backup_load.py fill SOCKET COUNT   of 1 KiB each, half of it random digits
+load.py write HOST PKI      ten a second; prints name, start and end of each acknowledged one
+load.py fill SOCKET COUNT   of 1 KiB each, half of it random digits
 """
 
 import http.client
