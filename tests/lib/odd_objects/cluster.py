@@ -18,7 +18,8 @@ WAIT_S = 180
 SETTLE_S, BUSY_S = 1, 30  # Of CPU.
 # The answers with status 500 that kube-apiserver gives too.
 ALSO_IN_KUBERNETES = re.compile(b"|".join((
-    rb"no preferred addresses|declared merge key|target.name: Required|container not found|failed to create typed patch",
+    rb"no preferred addresses|declared merge key|container not found|failed to create typed patch",
+    rb"target.name: Required|target.kind: Unsupported",  # BindingREST.Create returns the errors of its validation as they are.
     rb'"message":"resourceVersion: Invalid value: ',  # InterpretGetError passes the storage's error on.
     rb'"message":"unsupported role reference kind: ',  # GetRoleReferenceRules runs before the validation.
     rb"the spec replicas field .* does not exist",  # ScaleREST.Get of custom resources.
