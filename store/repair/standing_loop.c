@@ -262,6 +262,7 @@ static void enter_standing(struct store *s, enum standing next)
 	if (next == s->checks.standing)
 		return;
 	s->checks.standing = next;
+	s->checks.standing_from_ms = loop_now_ms(s->loop);
 	s->publication.dirty = s->publication.urgent = true;
 	if (next != STANDING_MEMBER)
 		status_end_watches(s);
@@ -280,6 +281,10 @@ static enum leader_contact find_contact(struct store *s)
 		return conf_voters(&s->applied_conf) == 1 ? CONTACT_ALONE : CONTACT_LEADER;
 	if (s->contact_lost)
 		return CONTACT_LOST;
+	/* Raft remembers the leader that has removed this member, which no longer sends its log. */
+	if (s->checks.standing == STANDING_RETIRED &&
+	    raft_core_heard(s->core) <= s->checks.standing_from_ms)
+		return CONTACT_ELECTION;
 	return p != NULL && standing_admits(s->checks.standing, p->checks.history.match, true)
 		       ? CONTACT_LEADER
 		       : CONTACT_ELECTION;
