@@ -383,6 +383,15 @@ static void check_state(struct sim_member *m)
 	}
 }
 
+/* A snapshot can replace a changed hash before the masters have compared theirs. */
+static bool has_agreed_state(const struct sim_member *m)
+{
+	const struct state *state = store_state(m->store);
+	const uint64_t applied = state_meta(state)->applied_index;
+
+	return applied < m->sim->hash_cap && m->sim->hashes[applied] == (state_hash(state) | 1);
+}
+
 /* A false alarm would end with the next leader, so no other check would notice it. */
 static void check_standing(struct sim_member *m)
 {
@@ -406,6 +415,8 @@ void sim_member_look(struct sim_member *m)
 {
 	if (!m->up || m->dying || m->store == NULL || store_state(m->store) == NULL)
 		return;
+	if (m->differs && has_agreed_state(m))
+		m->differs = false;
 	if (state_machine(store_state(m->store))->idle.begin != NULL)
 		sim_idle_look(m);
 	else if (m != m->sim->witness && !m->differs)
