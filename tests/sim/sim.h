@@ -61,7 +61,7 @@ struct sim_member {
 	bool up;
 	bool fault_excused;          /* A disk fault was injected: the process may end itself. */
 	bool has_bad_disk;           /* The same, until the end of the run. */
-	bool differs;                /* The hash of this process was changed. */
+	bool differs;                /* Its hash was changed, and is still wrong. */
 	struct majority_probe probe; /* With a transport: it runs, in place of the damaged store. */
 	bool dying;
 	bool closing; /* Shutting down, until its process has ended. */
