@@ -39,7 +39,7 @@ struct store_checks {
 	uint64_t torn_from_ms;
 	enum standing standing;
 	uint64_t standing_from_ms; /* 0: since the start of this process. */
-	struct log_point applied; /* As last reported. */
+	struct log_point applied;  /* As last reported. */
 	struct terms terms;
 	enum state_origin origin;
 	uint64_t first_term; /* At the start of this process. */
