@@ -281,7 +281,7 @@ static enum leader_contact find_contact(struct store *s)
 		return conf_voters(&s->applied_conf) == 1 ? CONTACT_ALONE : CONTACT_LEADER;
 	if (s->contact_lost)
 		return CONTACT_LOST;
-	/* Raft still remembers the leader that removed this member. Only later entries count. */
+	/* Raft still remembers the leader that removed this member. Only later messages count. */
 	if (s->checks.standing == STANDING_RETIRED &&
 	    raft_core_heard(s->core) <= s->checks.standing_from_ms)
 		return CONTACT_ELECTION;
