@@ -38,8 +38,7 @@ struct store_checks {
 	enum log_doubt doubt;
 	uint64_t torn_from_ms;
 	enum standing standing;
-	uint64_t standing_from_ms; /* 0: since the start of this process. */
-	struct log_point applied;  /* As last reported. */
+	struct log_point applied; /* As last reported. */
 	struct terms terms;
 	enum state_origin origin;
 	uint64_t first_term; /* At the start of this process. */

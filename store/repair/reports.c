@@ -450,6 +450,7 @@ static void send_reports(struct store *s, bool wants_answer)
 		if (compares_state(s, p))
 			send_report(s, p, wants_answer);
 		else if (p->up && (store_doubts_log(s) || s->contact_lost ||
+				   s->checks.standing == STANDING_RETIRED ||
 				   p->checks.history.match == HISTORY_MISSING))
 			reports_ask(s, p);
 	}

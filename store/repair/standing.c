@@ -69,6 +69,23 @@ static bool allows_rejoin(const struct standing_view *v, const struct peer_histo
 	       (p->match == HISTORY_PRESENT || (p->match == HISTORY_UNPROVEN && has_common_member));
 }
 
+/*
+ * Raft remembers the leader that has removed this member until an election timeout, and what that
+ * leader has sent before the removal can arrive late.
+ */
+static bool is_retirement_confirmed(const struct standing_view *v)
+{
+	for (size_t i = 0; i < v->count; i++) {
+		const struct peer_history *p = &v->peers[i];
+		const bool is_current = p->leading_term == max(v->term, 1) ||
+					(p->is_member && p->conf_index >= v->conf_index);
+
+		if (is_current && p->listing != MEMBER_LISTED && p->match != HISTORY_CONTRADICTED)
+			return true;
+	}
+	return false;
+}
+
 enum standing standing_step(const struct standing_view *v)
 {
 	bool has_diverged = v->standing == STANDING_DIVERGED;
@@ -76,6 +93,9 @@ enum standing standing_step(const struct standing_view *v)
 	bool is_retired = false, has_common_member = false;
 
 	ASSERT(v->standing != STANDING_REPLACED && v->count <= CONF_MEMBERS_MAX);
+	if (v->contact == CONTACT_LEADER && v->standing == STANDING_RETIRED &&
+	    is_retirement_confirmed(v))
+		return STANDING_RETIRED;
 	/* A leader sends its log only to members, and standing_admits has let it pass. */
 	if (v->contact == CONTACT_LEADER)
 		return STANDING_MEMBER;

@@ -262,7 +262,6 @@ static void enter_standing(struct store *s, enum standing next)
 	if (next == s->checks.standing)
 		return;
 	s->checks.standing = next;
-	s->checks.standing_from_ms = loop_now_ms(s->loop);
 	s->publication.dirty = s->publication.urgent = true;
 	if (next != STANDING_MEMBER)
 		status_end_watches(s);
@@ -281,10 +280,6 @@ static enum leader_contact find_contact(struct store *s)
 		return conf_voters(&s->applied_conf) == 1 ? CONTACT_ALONE : CONTACT_LEADER;
 	if (s->contact_lost)
 		return CONTACT_LOST;
-	/* Raft still remembers the leader that removed this member. Only later messages count. */
-	if (s->checks.standing == STANDING_RETIRED &&
-	    raft_core_heard(s->core) <= s->checks.standing_from_ms)
-		return CONTACT_ELECTION;
 	return p != NULL && standing_admits(s->checks.standing, p->checks.history.match, true)
 		       ? CONTACT_LEADER
 		       : CONTACT_ELECTION;

@@ -474,6 +474,62 @@ TEST(repair, a_master_that_was_removed_serves_nothing_even_after_a_restart)
 	cluster_end(&c);
 }
 
+static void check_stays_retired(size_t member, uint64_t ms)
+{
+	for (uint64_t i = 0; i < ms; i++) {
+		cluster_run(&c, 1);
+		CHECK(status_of(member).removed && !cluster_ready(&c, member));
+	}
+}
+
+/* The follower learns of its removal on a new connection, before its election timeout. */
+static void remove_follower(size_t leader, size_t follower)
+{
+	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
+	Tripod__Log__MemberInfo info = TRIPOD__LOG__MEMBER_INFO__INIT;
+
+	info.member = status_of(follower).member_id;
+	info.leaving = true;
+	command.body_case = TRIPOD__LOG__COMMAND__BODY_MEMBER_INFO;
+	command.member_info = &info;
+	cluster_cut(&c, follower, true);
+	CHECK_INT(cluster_command(&c, leader, &command, 1000), ERR_OK);
+	for (int ms = 0; conf_find(&c.nodes[leader].store->applied_conf, info.member); ms++) {
+		CHECK(ms < 1000);
+		cluster_run(&c, 1);
+	}
+	cluster_cut(&c, follower, false);
+	for (int ms = 0; !status_of(follower).removed; ms++) {
+		CHECK(ms < 1000);
+		cluster_run(&c, 1);
+	}
+	CHECK(raft_core_leader(c.nodes[follower].store->core) == status_of(leader).member_id);
+}
+
+TEST(repair, a_removed_master_stays_retired_while_it_remembers_the_leader)
+{
+	const size_t leader = start_cluster(3), removed = (leader + 1) % 3;
+
+	remove_follower(leader, removed);
+	check_stays_retired(removed, 3000);
+	cluster_end(&c);
+}
+
+TEST(repair, a_removed_master_stays_retired_after_a_late_message_of_the_leader)
+{
+	const size_t leader = start_cluster(3), removed = (leader + 1) % 3;
+	struct store *s = c.nodes[removed].store;
+	struct raft_rpc rpc = { RAFT_RPC_APPEND, status_of(leader).member_id, s->meta.term,
+				.append = { s->applied, s->meta.term } };
+
+	remove_follower(leader, removed);
+	check_stays_retired(removed, 20);
+	raft_loop_receive(s, &rpc, true);
+	CHECK(raft_core_heard(s->core) == loop_now_ms(s->loop));
+	check_stays_retired(removed, 3000);
+	cluster_end(&c);
+}
+
 TEST(repair, a_member_that_was_taken_for_retired_serves_again_with_a_leader)
 {
 	const size_t member = (start_cluster(3) + 1) % 3;

@@ -65,6 +65,14 @@ TEST(standing, a_member_joins_again_only_if_nothing_is_lost)
 		ROW(MEMBER, ELECTION, PRESENT, REPLACED, 0, 120, true, RETIRED),
 		/* Removed on purpose. */
 		ROW(RETIRED, LOST, PRESENT, UNLISTED, 6, 120, true, RETIRED),
+		/* Messages from before the removal arrive late. */
+		ROW(RETIRED, LEADER, PRESENT, UNLISTED, 5, 120, false, RETIRED),
+		ROW(RETIRED, LEADER, PRESENT, UNLISTED, 0, 50, true, RETIRED),
+		/* Neither an outdated member nor another cluster overrules the leader. */
+		ROW(RETIRED, LEADER, PRESENT, LISTED, 5, 120, true, MEMBER),
+		ROW(RETIRED, LEADER, MISSING, UNLISTED, 4, 1, true, MEMBER),
+		ROW(RETIRED, LEADER, CONTRADICTED, UNLISTED, 0, 120, true, MEMBER),
+		ROW(RETIRED, LEADER, UNPROVEN, UNLISTED, 6, 120, false, MEMBER),
 		/* The others were restored, or rolled back to before it joined. */
 		ROW(MEMBER, LOST, UNPROVEN, REPLACED, 2, 120, false, RETIRED),
 		ROW(MEMBER, LOST, CONTRADICTED, REPLACED, 6, 120, false, RETIRED),
