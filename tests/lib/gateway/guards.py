@@ -3,8 +3,8 @@
 import http.client
 import http.server
 import json
-import os
 import re
+import shutil
 import socket
 import socketserver
 import ssl
@@ -166,7 +166,7 @@ def run_cases(title, address, login):
         expect(f"{title}.{host_of(chain)}.{number}", ask(address, host_of(chain), line, headers), status, results)
 
 
-def check_traefik(program):
+def check_traefik():
     login = f"http://{AUTHORITY}:8012"
     specs, routers = middlewares(HERE, login, login), {}
     for spec in specs.values():
@@ -181,7 +181,7 @@ def check_traefik(program):
         json.dump({"http": {"routers": routers, "middlewares": specs, "services": {
             "echo": {"loadBalancer": {"servers": [{"url": f"http://{AUTHORITY}:8011"}]}}}}}, file)
     traefik = subprocess.Popen([
-        program, "--global.checkNewVersion=false", "--global.sendAnonymousUsage=false",
+        "traefik", "--global.checkNewVersion=false", "--global.sendAnonymousUsage=false",
         f"--providers.file.filename={DIR}/routers.yaml", f"--entryPoints.web.address={AUTHORITY}:80",
         f"--entryPoints.web.forwardedHeaders.trustedIPs={PROXY}", f"--entryPoints.websecure.address={AUTHORITY}:443"])
     try:
@@ -429,8 +429,10 @@ def check_changes():
 for port in 8011, 8012:
     threading.Thread(target=Server((HERE, port), Handler).serve_forever, daemon=True).start()
 threading.Thread(target=resolve_to_loopback, daemon=True).start()
-if "TRAEFIK" in os.environ:
-    check_traefik(os.environ["TRAEFIK"])
+if shutil.which("traefik"):
+    check_traefik()
+else:
+    print("SKIP traefik: no traefik in TOOLS (dist/packages --test --long fetches it with micromamba)")
 check_middlewares()
 check_servers()
 check_filters()
