@@ -68,7 +68,7 @@ TEST(standing, a_member_joins_again_only_if_nothing_is_lost)
 		/* Messages from before the removal arrive late. */
 		ROW(RETIRED, LEADER, PRESENT, UNLISTED, 5, 120, false, RETIRED),
 		ROW(RETIRED, LEADER, PRESENT, UNLISTED, 0, 50, true, RETIRED),
-		/* Neither an outdated member nor another cluster overrules the leader. */
+		/* The leader lists it, and no outdated member or other cluster overrules that. */
 		ROW(RETIRED, LEADER, PRESENT, LISTED, 5, 120, true, MEMBER),
 		ROW(RETIRED, LEADER, MISSING, UNLISTED, 4, 1, true, MEMBER),
 		ROW(RETIRED, LEADER, CONTRADICTED, UNLISTED, 0, 120, true, MEMBER),
