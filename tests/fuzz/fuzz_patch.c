@@ -42,6 +42,9 @@ static void apply_twice(struct arena *a, struct type t, const struct value *live
 	ASSERT(codec_json_read(a, t, buf_bytes(&one), NULL, &first) == NULL);
 	e = apply_once(a, t, &first, patch, &second);
 	ASSERT(e == NULL);
+	/* As in Kubernetes, "before-first-apply" gets the fields of an object without owners. */
+	if (value_path(&first, "metadata.managedFields") == NULL)
+		value_remove(value_need_object(a, &second, "metadata"), "managedFields");
 	codec_json_write(t, &second, NULL, &two);
 	ASSERT(bytes_eq(buf_bytes(&one), buf_bytes(&two)));
 }
