@@ -6,6 +6,11 @@
  */
 #include "tests/fuzz/fuzz.h"
 
+/* Else arenas have no red zones, and _FORTIFY_SOURCE hides calls of memcpy from AddressSanitizer. */
+#if defined(TRIPOD_FUZZER) && !defined(TRIPOD_SANITIZE_ADDRESS)
+#error "libFuzzer needs configure --enable-sanitize: remove build/fuzz"
+#endif
+
 #ifndef TRIPOD_FUZZER
 #include <stdio.h>
 
@@ -16,6 +21,7 @@ int main(int argc, char **argv)
 	for (int i = 1; i < argc; i++) {
 		FILE *f = fopen(argv[i], "rb");
 		scoped_buf input = { 0 };
+		scoped_free uint8_t *exact = NULL;
 		size_t n;
 
 		if (f == NULL) {
@@ -26,7 +32,9 @@ int main(int argc, char **argv)
 			input.len += n;
 		fclose(f);
 		fprintf(stderr, "input %s\n", argv[i]);
-		LLVMFuzzerTestOneInput(input.data, input.len);
+		/* The spare capacity of the buffer would hide a read past the end. */
+		exact = memcpy(mem_alloc(input.len), input.data, input.len);
+		LLVMFuzzerTestOneInput(exact, input.len);
 	}
 	/* Output parsed by ./runtests. */
 	printf("%s corpus_of_%d_files\n", argc > 1 ? "PASS" : "FAIL", argc - 1);

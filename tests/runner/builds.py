@@ -22,7 +22,7 @@ INSTRUMENTED = f"CFLAGS={HARDLY_OPTIMIZED}"
 # UBSan finds the same without code for its messages, which takes a third of the compile time.
 TRAPPING = f"{INSTRUMENTED} -fsanitize-undefined-trap-on-error"
 ADDRESS_SANITIZED = ["CC=ccache gcc", TRAPPING, "--enable-sanitize"]
-FUZZED = "CFLAGS=-O1 -g1 -DTRIPOD_FUZZER -fsanitize=fuzzer-no-link,address,undefined"
+FUZZED = "CFLAGS=-O1 -g1 -DTRIPOD_FUZZER -fsanitize=fuzzer-no-link"
 FURTHER = shlex.split(os.environ.get("CONFIGURE_OPTIONS", ""))
 OPTIONS = {
     "release": ["CC=ccache gcc", "CFLAGS=-O2 -g1", *FURTHER],
@@ -32,7 +32,7 @@ OPTIONS = {
     "tsan": ["CC=ccache gcc", INSTRUMENTED, "--enable-sanitize=thread"],
     # The warnings of clang do not depend on optimization.
     "clang": ["CC=ccache clang", "CFLAGS=-O0", "--enable-werror"],
-    "fuzz": ["CC=ccache clang", FUZZED],
+    "fuzz": ["CC=ccache clang", FUZZED, "--enable-sanitize"],
     "coverage": ["CC=ccache gcc", f"{INSTRUMENTED} -O0 -Wno-sign-compare", "--enable-coverage"],
 }
 RELEASE = "build/release"  # The job that builds tripod and the programs that scripts use.
