@@ -180,7 +180,7 @@ static void complete_call(struct call *c)
 	struct metadata meta;
 	scoped_err struct err *e = NULL;
 
-	if (c->status >= 400) {
+	if (c->status < 200 || c->status >= 300) {
 		e = rest_error(&c->arena, c->status, buf_bytes(&c->body), c->call, &answer.reason,
 			       &answer.retry_after_s);
 		answer.err = e;

@@ -339,7 +339,7 @@ void session_watch_answer(struct session *s, struct outgoing *o, const Tripod__V
 			return;
 		}
 	}
-	if (w->status >= 400) { /* The body is a Status. */
+	if (w->status != 0 && w->status != 200) { /* The body is a Status. */
 		if (w->in.len + part.len <= LIMIT_SESSION_FRAME_BYTES)
 			buf_add(&w->in, part.data, part.len);
 		if (a->end)
