@@ -183,6 +183,27 @@ TEST(watch, refused_requests_are_retried_with_back_off)
 	finish_test(&t);
 }
 
+TEST(watch, only_status_200_has_events)
+{
+	static const unsigned statuses[] = { 100, 204, 302 };
+	struct fake f;
+	struct test_watch t;
+	scoped_buf out = { 0 };
+
+	fake_open(&f, 1);
+	f.lively = true;
+	fake_welcome(&f, true);
+	start_test(&f, &t);
+	fake_event(&out, "ADDED", "a", 3);
+	for (unsigned id = 1; id <= ARRAY_SIZE(statuses); id++) {
+		fake_answer(&f, id, statuses[id - 1], buf_bytes(&out), true);
+		CHECK_INT(t.events, 0);
+		fake_run(&f, 3000);
+		CHECK_INT(f.last_id, id + 1);
+	}
+	finish_test(&t);
+}
+
 TEST(watch, can_be_canceled_inside_an_event)
 {
 	struct fake f;
