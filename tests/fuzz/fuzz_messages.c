@@ -91,14 +91,20 @@ static void run_plan(struct arena *a, ProtobufCMessage *stored)
 	}
 }
 
+/* As with orders_read_key, a damaged plan is an empty one. */
+static void *unpack_plan(struct arena *a, const ProtobufCMessageDescriptor *type, struct bytes in)
+{
+	return orders_unpack(a, type, in) ?: orders_unpack(a, type, BYTES_STR(""));
+}
+
 static void read_upgrade_plan(struct arena *a, struct bytes in)
 {
-	run_plan(a, orders_unpack(a, &tripod__v1__upgrade_plan__descriptor, in));
+	run_plan(a, unpack_plan(a, &tripod__v1__upgrade_plan__descriptor, in));
 }
 
 static void read_reboot_plan(struct arena *a, struct bytes in)
 {
-	run_plan(a, orders_unpack(a, &tripod__v1__reboot_plan__descriptor, in));
+	run_plan(a, unpack_plan(a, &tripod__v1__reboot_plan__descriptor, in));
 }
 
 /* A refusal never reaches the client as a success. */
