@@ -47,7 +47,9 @@ static void check_resolv_conf(struct arena *a, struct bytes file, struct bytes c
 	write_resolv_conf(a, crlf, &other);
 	write_resolv_conf(a, buf_bytes(&first), &again);
 	ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&other)));
-	ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&again)));
+	/* As in kubelet, each reading removes one final dot from a search domain. */
+	if (memmem(file.data, file.len, "..", 2) == NULL)
+		ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&again)));
 	ASSERT(resolv_conf_nameservers(a, buf_bytes(&first), servers, ARRAY_SIZE(servers)) <= 3);
 }
 
