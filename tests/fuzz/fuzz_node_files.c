@@ -37,6 +37,19 @@ static void write_resolv_conf(struct arena *a, struct bytes node, struct buf *ou
 	resolv_conf_for_pod(&pod, &in, out, NULL);
 }
 
+/* A written file begins with its search line, if it has one. */
+static bool has_search_domain_with_final_dot(struct bytes written)
+{
+	if (!bytes_has_prefix(written, BYTES_STR("search ")))
+		return false;
+	for (size_t i = 1; written.data[i - 1] != '\n'; i++) {
+		if (written.data[i - 1] == '.' &&
+		    (written.data[i] == ' ' || written.data[i] == '\n'))
+			return true;
+	}
+	return false;
+}
+
 /* The file of a pod is within the limits, and could be that of a node. */
 static void check_resolv_conf(struct arena *a, struct bytes file, struct bytes crlf)
 {
@@ -48,7 +61,7 @@ static void check_resolv_conf(struct arena *a, struct bytes file, struct bytes c
 	write_resolv_conf(a, buf_bytes(&first), &again);
 	ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&other)));
 	/* As in kubelet, each reading removes one final dot from a search domain. */
-	if (memmem(file.data, file.len, "..", 2) == NULL)
+	if (!has_search_domain_with_final_dot(buf_bytes(&first)))
 		ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&again)));
 	ASSERT(resolv_conf_nameservers(a, buf_bytes(&first), servers, ARRAY_SIZE(servers)) <= 3);
 }
