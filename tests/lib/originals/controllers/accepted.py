@@ -298,6 +298,18 @@ def job_reports_during_a_back_off(ours, theirs, before):
     return original == earlier and has_failure and is_right and status["ready"] > 0 and differ_only_in(ours, theirs, "Job web.status", *released)
 
 
+def job_counts_a_deleted_pod_during_a_back_off(ours, theirs):
+    """The same refusal, for a pod that Kubernetes has already counted as terminating. That pod keeps its finalizer."""
+    status, original = (dig(items.get("Job web"), "status", {}) for items in (ours, theirs))
+    held = [key for key, pod in theirs.items() if pod["kind"] == "Pod" and is_deleted(pod) and is_ended(pod)]
+    if not held or not status.get("ready") or status["active"] >= ours["Job web"]["spec"]["parallelism"]:
+        return False
+    counted = original | {"failed": original.get("failed", 0) + len(held), "terminating": original.get("terminating", 0) - len(held)}
+    our_others = [item for key, item in ours.items() if key != "Job web"]
+    their_others = [item for key, item in theirs.items() if key != "Job web" and key not in held]
+    return status == counted and sorted(map(text_of, our_others)) == sorted(map(text_of, their_others))
+
+
 def endpoint_texts(items, ignored_addresses=()):
     endpoints = [(item.get("ports"), endpoint) for item in items.values() if item["kind"] == "EndpointSlice" for endpoint in item.get("endpoints", [])]
     return sorted(text_of([ports, endpoint]) for ports, endpoint in endpoints if endpoint["addresses"][0] not in ignored_addresses)
@@ -349,7 +361,7 @@ def taint_disrupts_no_terminating_pod(ours, theirs, before):
 DIVERGENCES = [on_delete_update_completes, unready_old_pods_are_replaced, deleted_set_gets_no_revision,
                adopted_daemon_is_outdated, lone_replica_set_spreads, pod_follows_its_deleted_claim, next_node_has_a_terminating_daemon,
                pause_keeps_the_last_replica_set, scaling_ends_without_new_sizes, recreate_awaits_a_relabeled_pod, ended_pod_leaves_its_slice,
-               quick_rollback_is_progress, budget_follows_the_scale, budget_misses_its_controller]
+               quick_rollback_is_progress, budget_follows_the_scale, budget_misses_its_controller, job_counts_a_deleted_pod_during_a_back_off]
 DIVERGENCES_WITH_HISTORY = [replacement_is_no_progress, budget_loses_a_relabeled_pod, stopped_pod_fails_no_job, job_reports_during_a_back_off,
                             taint_disrupts_no_terminating_pod, rollout_shrinks_in_one_step, taken_name_stops_no_other_ordinal]
 
