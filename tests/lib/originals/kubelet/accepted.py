@@ -141,6 +141,13 @@ def quota_after_a_resize_with_restart(d):
 
 # ---- Tripod does better on purpose ----
 
+@accept(r"event Warning FailedCreatePodSandBox pod")
+def sandbox_at_the_second_attempt(d):
+    """containerd sometimes fails to mount the network namespace that it has made inside a user namespace. kubelet tries again."""
+    messages = [event["message"] for event in d.pair.kubelet.events if event["reason"] == "FailedCreatePodSandBox"]
+    return d.agent is None and d.pair.spec.get("hostUsers") is False and all("failed to mount netns from pid" in text for text in messages)
+
+
 @accept(r"event Warning SlowPostStartHook \S+")
 def event_of_a_slow_hook(d):
     """The agent names a hook that has run for 30 s, as on an emulated machine. With kubelet nothing tells why the pod waits."""
