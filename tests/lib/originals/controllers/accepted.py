@@ -221,8 +221,13 @@ def desired_replicas(items):
 
 def scaling_ends_without_new_sizes(ours, theirs):
     """If no size changes, Kubernetes leaves the old desired-replicas, and then scales forever in place of a rollout."""
-    wanted = {str(dig(ours.get("Deployment web"), "spec.replicas"))}
-    return desired_replicas(ours) == wanted and desired_replicas(theirs) - wanted
+    spec = dig(ours.get("Deployment web"), "spec", {})
+    wanted = {str(spec.get("replicas"))}
+    their_sizes = [item["spec"]["replicas"] for item in theirs.values() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0]
+    awaits_a_pod = any(item["kind"] == "Pod" and is_deleted(item) and not is_ended(item) for item in ours.values())
+    is_recreating = dig(spec, "strategy.type") == "Recreate" and not desired_replicas(ours) and awaits_a_pod
+    goes_on = desired_replicas(ours) == wanted or (is_recreating and their_sizes == [spec["replicas"]])
+    return goes_on and desired_replicas(theirs) - wanted
 
 
 def recreate_awaits_a_relabeled_pod(ours, theirs):
