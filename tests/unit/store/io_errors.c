@@ -283,7 +283,8 @@ static void run_repair(void)
 	put_keys(2);
 	cluster_kill(&c, 2);
 	CHECK_OK(disk_posix_open(c.nodes[2].dir, &disk));
-	put_keys(6);
+	/* The first segment must be removed, or a restarted leader sends its entries. */
+	put_keys(11);
 	run_until_done(3000);
 	begin_fault();
 	while (must_repeat(damage_set_aside(disk, "test", 77, "a test"), attempt))
