@@ -304,7 +304,7 @@ def job_reports_during_a_back_off(ours, theirs, before):
 
 
 def job_counts_a_deleted_pod_during_a_back_off(ours, theirs):
-    """The same refusal, for a pod that Kubernetes has already counted as terminating. That pod keeps its finalizer."""
+    """As in job_reports_during_a_back_off, Kubernetes refuses its own status. Here a failed pod stays terminating, with its finalizer."""
     status, original = (dig(items.get("Job web"), "status", {}) for items in (ours, theirs))
     held = [key for key, pod in theirs.items() if pod["kind"] == "Pod" and is_deleted(pod) and is_ended(pod)]
     if not held or not status.get("ready") or status["active"] >= ours["Job web"]["spec"]["parallelism"]:
