@@ -67,6 +67,11 @@ def ordinal_of(key):
     return int(re.search(r"web-(\d+)", key)[1])
 
 
+def count_of(limit, total):
+    """A number, or a percentage that is rounded up."""
+    return limit if isinstance(limit, int) else math.ceil(int(limit.removesuffix("%")) * total / 100)
+
+
 def revision_of(pod):
     return pod["metadata"]["labels"]["controller-revision-hash"]
 
@@ -231,15 +236,32 @@ def only_kubernetes_keeps_an_old_replica_set(ours, theirs):
     our_active, their_active = ([item for item in items.values() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0] for items in (ours, theirs))
     if our_active or [item["spec"]["replicas"] for item in their_active] != [own["spec"]["replicas"]]:
         return False
-    awaited = [item for item in ours.values() if item["kind"] == "Pod" and is_deleted(item) and not is_ended(item)]
-    return image_of(their_active[0]) != image_of(own) and any(image_of(pod) != image_of(own) for pod in awaited)
+    owned = [pod for pod in ours.values() if pod["kind"] == "Pod" and not is_ended(pod) and pod["metadata"].get("ownerReferences")]
+    is_waiting = all(map(is_deleted, owned)) and any(image_of(pod) != image_of(own) for pod in owned)
+    return is_waiting and image_of(their_active[0]) != image_of(own)
+
+
+def sizes_suit_the_strategy(ours, theirs):
+    """Whether a rollout can lead from the ReplicaSets of Kubernetes to those of Tripod."""
+    spec = ours["Deployment web"]["spec"]
+    our_sizes, their_sizes = ({key: item["spec"]["replicas"] for key, item in items.items() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0}
+                              for items in (ours, theirs))
+    if our_sizes == their_sizes:
+        return True
+    if spec.get("paused"):
+        return False
+    if spec["strategy"]["type"] == "Recreate":
+        return list(our_sizes.values()) == [spec["replicas"]]
+    allowed = spec["replicas"] + count_of(spec["strategy"]["rollingUpdate"]["maxSurge"], spec["replicas"])
+    return sum(our_sizes.values()) <= max(allowed, sum(their_sizes.values()))
 
 
 def scaling_ends_without_new_sizes(ours, theirs):
     """If no size changes, Kubernetes leaves the old desired-replicas, and then scales forever in place of a rollout."""
     wanted = {str(dig(ours.get("Deployment web"), "spec.replicas"))}
-    goes_on = desired_replicas(ours) == wanted or only_kubernetes_keeps_an_old_replica_set(ours, theirs)
-    return goes_on and desired_replicas(theirs) - wanted
+    if not desired_replicas(theirs) - wanted:
+        return False
+    return (desired_replicas(ours) == wanted and sizes_suit_the_strategy(ours, theirs)) or only_kubernetes_keeps_an_old_replica_set(ours, theirs)
 
 
 def recreate_awaits_a_relabeled_pod(ours, theirs):
@@ -255,8 +277,7 @@ def recreate_awaits_a_relabeled_pod(ours, theirs):
 
 
 def desired_healthy(spec, expected):
-    limit = spec.get("minAvailable", spec.get("maxUnavailable"))
-    count = limit if isinstance(limit, int) else math.ceil(int(limit.removesuffix("%")) * expected / 100)
+    count = count_of(spec.get("minAvailable", spec.get("maxUnavailable")), expected)
     return count if "minAvailable" in spec else max(expected - count, 0)
 
 
@@ -337,6 +358,8 @@ def job_counts_a_deleted_pod_during_a_back_off(ours, theirs):
     if not held or not status.get("ready") or status["active"] >= ours["Job web"]["spec"]["parallelism"]:
         return False
     counted = original | {"terminating": original.get("terminating", 0) - len(held)}
+    if "backoffLimitPerIndex" in ours["Job web"]["spec"]:  # Both keep the pod, uncounted, until its index has a new one.
+        return status == counted and differ_only_in(ours, theirs, "Job web.status.terminating")
     if failures := sum(not is_ignored(failed[key], ours["Job web"]) for key in held):
         counted["failed"] = original.get("failed", 0) + failures
     our_others = [item for key, item in ours.items() if key != "Job web"]
