@@ -219,8 +219,17 @@ def pause_keeps_the_last_replica_set(ours, theirs):
     return spec.get("paused") and spec["revisionHistoryLimit"] == 0 and spec["replicas"] > 0 and (our_sizes, their_sizes) == ([spec["replicas"]], [])
 
 
+def active_sizes(items):
+    return {key: item["spec"]["replicas"] for key, item in items.items() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0}
+
+
+def owned_pods(items):
+    """Those that have not ended."""
+    return [pod for pod in items.values() if pod["kind"] == "Pod" and not is_ended(pod) and pod["metadata"].get("ownerReferences")]
+
+
 def desired_replicas(items):
-    active = [item for item in items.values() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0]
+    active = [items[key] for key in active_sizes(items)]
     return {item["metadata"]["annotations"].get("deployment.kubernetes.io/desired-replicas") for item in active} - {None}
 
 
@@ -233,19 +242,19 @@ def only_kubernetes_keeps_an_old_replica_set(ours, theirs):
     own = ours.get("Deployment web")
     if dig(own, "spec.strategy.type") != "Recreate" or own["spec"].get("paused"):
         return False
-    our_active, their_active = ([item for item in items.values() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0] for items in (ours, theirs))
-    if our_active or [item["spec"]["replicas"] for item in their_active] != [own["spec"]["replicas"]]:
+    their_sizes = active_sizes(theirs)
+    if active_sizes(ours) or list(their_sizes.values()) != [own["spec"]["replicas"]]:
         return False
-    owned = [pod for pod in ours.values() if pod["kind"] == "Pod" and not is_ended(pod) and pod["metadata"].get("ownerReferences")]
+    [kept] = their_sizes
+    owned = owned_pods(ours)
     is_waiting = all(map(is_deleted, owned)) and any(image_of(pod) != image_of(own) for pod in owned)
-    return is_waiting and image_of(their_active[0]) != image_of(own)
+    return is_waiting and image_of(theirs[kept]) != image_of(own)
 
 
 def sizes_suit_the_strategy(ours, theirs):
     """Whether a rollout can lead from the ReplicaSets of Kubernetes to those of Tripod."""
     spec = ours["Deployment web"]["spec"]
-    our_sizes, their_sizes = ({key: item["spec"]["replicas"] for key, item in items.items() if item["kind"] == "ReplicaSet" and item["spec"]["replicas"] > 0}
-                              for items in (ours, theirs))
+    our_sizes, their_sizes = active_sizes(ours), active_sizes(theirs)
     if our_sizes == their_sizes:
         return True
     if spec.get("paused"):
@@ -269,9 +278,7 @@ def recreate_awaits_a_relabeled_pod(ours, theirs):
     own = ours.get("Deployment web")
     if dig(own, "spec.strategy.type") != "Recreate":
         return False
-    image = dig(own, "spec.template.spec.containers")[0]["image"]
-    running = [pod for pod in ours.values() if pod["kind"] == "Pod" and not is_ended(pod) and pod["metadata"].get("ownerReferences")]
-    old = [pod for pod in running if pod["spec"]["containers"][0]["image"] != image or not dig(own, "status.replicas")]
+    old = [pod for pod in owned_pods(ours) if image_of(pod) != image_of(own) or not dig(own, "status.replicas")]
     are_relabeled = all(is_deleted(pod) and pod["metadata"]["labels"]["app"] != "web" for pod in old)
     return old and are_relabeled and dig(theirs.get("Deployment web"), "status.updatedReplicas", 0) > dig(own, "status.updatedReplicas", 0)
 
