@@ -59,7 +59,7 @@ FAULTS_OF_KUBERNETES = {
     "It overlooks claims in a resize": [symptoms.resize_keeps_claims],
     "Its conversions lose values": [
         symptoms.partial_metadata_is_complete, symptoms.second_cpu_target_is_kept, symptoms.template_generation_is_not_parsed,
-        symptoms.applied_null_conflicts_in_every_version],
+        symptoms.applied_null_conflicts_in_every_version, symptoms.second_cpu_target_keeps_the_annotations],
     "It goes on with an empty object if a delete drops the last finalizer": [
         symptoms.dry_delete_answers_like_a_real_one, symptoms.delete_meets_its_precondition],
     "Some answers show fields that an ExternalName cannot have": [

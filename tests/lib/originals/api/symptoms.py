@@ -614,6 +614,17 @@ def second_cpu_target_is_kept(d):
     return only_at(d, r"\.annotations") and all(second in str(ours) and second not in str(theirs) for _, ours, theirs in d.places)
 
 
+def second_cpu_target_keeps_the_annotations(d):
+    """In autoscaling/v1 that target is an annotation, so a manager of this version still owns the map of annotations."""
+    if d.level != "owners" or d.kind.name != "HorizontalPodAutoscaler":
+        return False
+    resources = [metric.get("resource") for metric in trees.get(d.ours.content, "spec", "metrics") or ()]
+    targets = [item for item in resources if trees.get(item, "name") == "cpu" and trees.get(item, "target", "averageUtilization")]
+    ours, theirs = owners.claims(d.ours.owners[0]), owners.claims(d.theirs.owners[0])
+    only_ours = {(manager.api_version, field) for manager, field in ours - theirs}
+    return len(targets) > 1 and theirs <= ours and only_ours == {("autoscaling/v1", ("f:metadata", "f:annotations"))}
+
+
 def dry_delete_answers_like_a_real_one(d):
     """If it would drop the last finalizer, Kubernetes answers with an empty object."""
     return (d.request.method == "DELETE" and trees.get(d.request.body, "dryRun") and d.level == "object"
