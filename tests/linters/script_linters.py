@@ -38,7 +38,8 @@ def run_program(tree: Path, *command: Union[str, Path], ok: tuple[int, ...] = (0
     """Status 1 means findings."""
     try:
         run = subprocess.run(command, cwd=tree, capture_output=True, text=True, errors="replace",
-                             env={**os.environ, "NODE_PATH": str(ESLINT_MODULES)})
+                             env={**os.environ, "NODE_PATH": str(ESLINT_MODULES),
+                                  "PATH": f"{TOOLS}:{os.environ['PATH']}"})
     except FileNotFoundError:
         raise LinterFailed(f"{command[0]} is missing: run dist/packages --test") from None
     if run.returncode not in ok:

@@ -2,18 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The pure parts of the dashboard's editor: reading YAML, the patch and the difference.
 import { deepStrictEqual, equal, ok, throws } from "node:assert";
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-
-// Node takes a file *.js for a module only beside such a package.json.
-const copy = mkdtempSync(`${tmpdir()}/ui-`);
-
-cpSync(new URL("../../ui", import.meta.url), copy, { recursive: true });
-writeFileSync(`${copy}/package.json`, '{"type": "module"}');
-const [{ parseYaml, toJson }, { planPatch }, { difference }] =
-	await Promise.all(["yaml", "patch", "difference"].map((name) => import(`${copy}/${name}.js`)));
-
-rmSync(copy, { recursive: true });
+import { difference } from "../../ui/difference.js";
+import { planPatch } from "../../ui/patch.js";
+import { parseYaml, toJson } from "../../ui/yaml.js";
 
 function check(name, run) {
 	try {
