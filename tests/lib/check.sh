@@ -145,3 +145,7 @@ finds_nothing() {
 	"$@"
 	[ $? = 1 ]
 }
+# Whether the machine has the version of Go that the examples and the test clients need, or a later one.
+has_go() {
+	output_has 'go1\.27' go list -f '{{context.ReleaseTags}}' runtime &>/dev/null
+}

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build go1.27
+
 // post ADDRESS BYTES URL...: sends a POST to each URL over one connection, and prints the last status.
 package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -15,15 +18,15 @@ import (
 	"time"
 )
 
-func dial(network, target string) (net.Conn, error) {
+func dial(ctx context.Context, network, target string) (net.Conn, error) {
 	_, port, _ := net.SplitHostPort(target)
-	return net.Dial(network, net.JoinHostPort(os.Args[1], port))
+	return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(os.Args[1], port))
 }
 
 func main() {
 	size, _ := strconv.Atoi(os.Args[2])
 	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{
-		Dial: dial, ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+		DialContext: dial, ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	status := 0
 	for _, url := range os.Args[3:] {
 		status = 0

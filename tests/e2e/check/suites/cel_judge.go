@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build go1.27
+
 // Evaluates expressions with cel-go as Kubernetes configures it. Input and output are those of `suitecheck cel`.
 package main
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build go1.27
+
 // etcd_judge etcd|kubernetes: sends that traffic of etcd's robustness tests to the empty store of ETCDCTL_ENDPOINTS
 // until SIGTERM, and gives the history to their model. It supplies what they lack here: TLS, and the order of writes.
 package main
