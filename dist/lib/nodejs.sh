@@ -47,16 +47,17 @@ missing_npm_directories() { # DIRECTORY...
 	done
 }
 
-# Uses the registry that npm is configured for.
+# Uses the registry that npm is configured for. Like Debian's npm, the unpacked one gets the machine's CAs and /etc/npmrc.
 install_npm_directories() { # DIRECTORY...
-	local PATH=$tools/bin:$PATH name arguments
+	local PATH=$tools/bin:$PATH name arguments options=(--no-audit --no-fund --ignore-scripts)
 
+	[ ! -e "$tools/bin/npm" ] || options+=(--globalconfig /etc/npmrc)
 	for name; do
 		read -ra arguments <<<"${npm_packages[$name]}"
 		say "installing ${arguments[0]} from npm"
 		rm -rf "${tools:?}/$name"
 		mkdir -p "$tools/$name"
-		logged npm install --prefix "$tools/$name" --no-audit --no-fund --ignore-scripts "${arguments[@]}" ||
+		NODE_USE_SYSTEM_CA=1 logged npm install --prefix "$tools/$name" "${options[@]}" "${arguments[@]}" ||
 			die "cannot install ${arguments[0]} (see above)"
 		echo "${npm_packages[$name]}" >"$tools/$name/versions"
 	done
