@@ -67,7 +67,7 @@ func startRelays() (addresses []string) {
 	pair := must(tls.LoadX509KeyPair(os.Getenv("ETCDCTL_CERT"), os.Getenv("ETCDCTL_KEY")))
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool(), NextProtos: []string{"h2"}}
 	config.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("ETCDCTL_CACERT"))))
-	for _, url := range strings.Split(os.Getenv("ETCDCTL_ENDPOINTS"), ",") {
+	for url := range strings.SplitSeq(os.Getenv("ETCDCTL_ENDPOINTS"), ",") {
 		listener := must(net.Listen("tcp", "127.0.0.1:0"))
 		addresses = append(addresses, listener.Addr().String())
 		go func() {
