@@ -26,6 +26,7 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -258,7 +259,7 @@ bool ingress_haproxy_port_is_free(uint16_t port, bool v6)
 /* ---- load ---- */
 
 /* Creates the self-signed certificate for hosts without one. It is kept, so that clients always
- * see the same. */
+ * see the same. Earlier releases did not sync the file, so a power loss may have left it empty. */
 static struct err *make_default_certificate(const struct haproxy *h)
 {
 	scoped_free char *pem = mem_printf("%s/default.pem", h->dir),
@@ -266,9 +267,10 @@ static struct err *make_default_certificate(const struct haproxy *h)
 			 *key = mem_printf("%s/default.key", h->dir);
 	const struct pki_request request = { .common_name = "Tripod Ingress default certificate" };
 	scoped_buf text = { 0 };
+	struct stat st;
 	struct err *e;
 
-	if (access(pem, R_OK) == 0)
+	if (stat(pem, &st) == 0 && st.st_size > 0)
 		return NULL;
 	e = pki_create_authority(&request, cert, key);
 	if (e == NULL)
@@ -276,7 +278,7 @@ static struct err *make_default_certificate(const struct haproxy *h)
 	if (e == NULL)
 		e = file_read(key, ANSWER_BYTES, &text);
 	if (e == NULL)
-		e = file_replace(pem, buf_bytes(&text), 0600);
+		e = file_replace_durably(pem, buf_bytes(&text), 0600);
 	unlink(cert);
 	unlink(key);
 	return e;

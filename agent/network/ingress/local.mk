@@ -122,6 +122,7 @@ tests_unit_agent_check_ingress_SOURCES = \
 	tests/unit/agent/ingress/gateway.c \
 	tests/unit/agent/ingress/guards.c \
 	tests/unit/agent/ingress/live.c \
+	tests/unit/agent/ingress/output.c \
 	tests/unit/agent/ingress.c \
 	tests/unit/agent/ingress_hosts.c \
 	tests/unit/agent/password.c \
