@@ -97,6 +97,14 @@ struct err *dir_sync(const char *path)
 	return NULL;
 }
 
+struct err *file_write_durably(const char *path, struct bytes content, mode_t mode)
+{
+	scoped_free char *copy = mem_strdup(path);
+
+	TRY(write_new(path, O_TRUNC, content, mode, true));
+	return dir_sync(dirname(copy));
+}
+
 static struct err *rename_draft(const char *draft, const char *path)
 {
 	return rename(draft, path) == 0

@@ -17,6 +17,8 @@ const char *file_read_text(struct arena *a, const char *path, size_t max);
 struct err *fd_write(int fd, struct bytes content) MUST_CHECK;
 /* Creates or overwrites the file. The mode is independent of the umask. */
 struct err *file_write(const char *path, struct bytes content, mode_t mode) MUST_CHECK;
+/* The same, and it is on the disk when this returns. A power loss before that may leave it empty. */
+struct err *file_write_durably(const char *path, struct bytes content, mode_t mode) MUST_CHECK;
 /*
  * Writes a temporary file and renames it to `path`: readers see the old or the new file, also if
  * the process is killed. After a power loss the file may be empty.

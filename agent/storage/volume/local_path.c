@@ -330,8 +330,9 @@ static struct err *rewrite_record(struct local_path_call *c)
 	TRY(dir_make(directory, 0700));
 	if (c->action == LOCAL_PATH_RESUME)
 		snprintf(text, sizeof(text), "%lld\n", (long long)c->bytes);
-	/* In place, which also works on a full disk. A torn record only falsifies the free space. */
-	return file_write(record, BYTES_STR(text), 0600);
+	/* In place, which also works on a full disk. A torn record only falsifies the free space.
+	 * The controller does not repeat the call after an answer, so the record must be on the disk. */
+	return file_write_durably(record, BYTES_STR(text), 0600);
 }
 
 static struct err *move_to_removed(const struct local_path_call *c)

@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "tests/lib/test.h"
 
@@ -89,6 +90,18 @@ TEST(file, a_replacement_leaves_no_temporary_file)
 	CHECK_INT(files_in(test_dir()), 1);
 	CHECK_OK(dir_make(directory, 0755));
 	CHECK_ERR(file_replace(directory, BYTES_STR("three"), 0600), ERR_IO);
+	CHECK_INT(files_in(test_dir()), 2);
+}
+
+TEST(file, a_durable_write_is_in_place)
+{
+	scoped_free char *file = in_dir("file");
+	scoped_free char *other_name = in_dir("link");
+
+	CHECK_OK(file_write_durably(file, BYTES_STR("longer"), 0600));
+	CHECK(link(file, other_name) == 0);
+	CHECK_OK(file_write_durably(file, BYTES_STR("short"), 0600));
+	CHECK(holds(other_name, "short"));
 	CHECK_INT(files_in(test_dir()), 2);
 }
 
