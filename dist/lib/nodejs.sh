@@ -11,7 +11,7 @@ declare -A nodejs_sha256=(
 # The arguments of `npm install`, by the directory below `tools`.
 declare -A npm_packages=(
 	[node]='@kubernetes/client-node@2.0.3'
-	[eslint]='eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0'
+	[eslint]='eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0' # Debian 12 has ESLint 6, which cannot read the syntax of ui/.
 	[oidc]='oidc-provider@9.17.0'
 	[cyclonedx]='@cyclonedx/cyclonedx-library@10.5.1 --omit=optional --omit=peer' # Only for its JSON schemas.
 )
@@ -22,7 +22,7 @@ has_nodejs() {
 	command -v npm && [[ $(node --version) =~ ^v([0-9]+)\. ]] && [ "${BASH_REMATCH[1]}" -ge "${nodejs_version%%.*}" ]
 } &>/dev/null
 
-# The program needs libatomic1, which comes with gcc.
+# The official build needs libatomic1, which comes with gcc.
 unpack_nodejs() { # ARCHITECTURE
 	local machine=${1/amd64/x64} file=$private/nodejs.tar.xz url
 
@@ -38,7 +38,7 @@ unpack_nodejs() { # ARCHITECTURE
 	has_nodejs || die "$tools/bin/node does not run on this machine"
 }
 
-# Prints those that do not hold the wanted versions.
+# Prints the directories that do not hold the wanted versions.
 missing_npm_directories() { # DIRECTORY...
 	local name
 

@@ -615,7 +615,7 @@ def second_cpu_target_is_kept(d):
 
 
 def second_cpu_target_keeps_the_annotations(d):
-    """In autoscaling/v1 that target is an annotation, so a manager of this version still owns the map of annotations."""
+    """In autoscaling/v1 a second CPU target is an annotation, so a manager of this version still owns the map of annotations."""
     if d.level != "owners" or d.kind.name != "HorizontalPodAutoscaler":
         return False
     resources = [metric.get("resource") for metric in trees.get(d.ours.content, "spec", "metrics") or ()]
