@@ -22,6 +22,7 @@
 #include "agent/pod/confine/confine.h"
 #include "agent/pod/container_start.h"
 #include "agent/pod/mount_points.h"
+#include "agent/runtime/bundle_id.h"
 #include "agent/runtime/selinux/selinux_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
@@ -601,12 +602,11 @@ static struct err *label_agent_files(struct container_start *s, const char *mess
 static struct err *write_bundle(struct container_start *s)
 {
 	const char *message = arena_printf(&s->a, "%s/termination-log", s->bundle);
-	const char *id = s->rootfs.container_id;
 	char *dir = arena_strdup(&s->a, s->log_path);
 
 	*strrchr(dir, '/') = '\0';
 	TRY(dir_make(s->bundle, 0700));
-	TRY(file_write(arena_printf(&s->a, "%s/id", s->bundle), BYTES_STR(id), 0600));
+	TRY(bundle_id_write(s->bundle, s->rootfs.container_id));
 	TRY(dir_make(dir, 0755));
 	/* kubelet keeps the log of one dead container (MaxPerPodContainer). */
 	logs_remove_before(dir, s->restart - 1);

@@ -15,6 +15,7 @@
 #include "agent/storage/disk/remove.h"
 #include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/runtime/bundle_id.h"
 #include "agent/storage/volume/volume_plan.h"
 #include "api/client/events.h"
 #include "api/machinery/codec/codec.h"
@@ -765,14 +766,11 @@ static void adopt_instances(struct pod_worker *w, struct container_run *run)
 	DIR_FOR(entry, d) {
 		int n = atoi(entry->d_name);
 		char *bundle = pod_bundle(&a, w, c->name, n);
-		scoped_buf id = { 0 };
 
 		if (entry->d_name[0] == '.' || instance_cleanup_runs(w, bundle) ||
 		    (n == c->restart_count && run->watch.internal != NULL))
 			continue;
-		err_free(file_read(arena_printf(&a, "%s/id", bundle), CONTAINER_ID_LEN, &id));
-		instance_cleanup_adopted(w, arena_strndup(&a, (char *)id.data, id.len), bundle,
-					 c->image_id);
+		instance_cleanup_adopted(w, bundle_id_read(&a, bundle), bundle, c->image_id);
 	}
 }
 

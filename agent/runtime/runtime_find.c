@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: finds the pods and containers of the built-in runtime by their cgroups and bundles. */
+#include "agent/runtime/bundle_id.h"
 #include "agent/runtime/runtime_impl.h"
 #include "base/os/directory.h"
-#include "base/os/file.h"
 
 void runtime_each_cgroup(struct runtime *r, const char *cgroup,
 			 void (*fn)(void *data, const char *name), void *data)
@@ -43,8 +43,6 @@ void runtime_find_latest(struct runtime *r, const char *bundles, struct runtime_
 		struct runtime_pids pids;
 
 		if (runtime_pids_read(bundle, &pids))
-			runtime_note_instance(latest, entry->d_name,
-					      file_read_text(&a, arena_printf(&a, "%s/id", bundle),
-							     RUNTIME_ID_LEN));
+			runtime_note_instance(latest, entry->d_name, bundle_id_read(&a, bundle));
 	}
 }
