@@ -498,10 +498,9 @@ static struct err *record_addresses(struct attachment *m)
 	return NULL;
 }
 
-static void begin_add(struct attachment *m)
+static void reset_record(struct attachment *m)
 {
-	struct pod_network_request *r = m->request;
-	struct err *e;
+	const struct pod_network_request *r = m->request;
 
 	m->record = (struct attach_record){ .conf = BYTES_STR(""), .netns = "" };
 	/* Set by all runtimes for Kubernetes; plugins may ignore them. */
@@ -509,6 +508,14 @@ static void begin_add(struct attachment *m)
 				      "IgnoreUnknown=1;K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s;"
 				      "K8S_POD_INFRA_CONTAINER_ID=%s;K8S_POD_UID=%s",
 				      r->ns, r->name, r->uid, r->uid);
+}
+
+static void begin_add(struct attachment *m)
+{
+	struct pod_network_request *r = m->request;
+	struct err *e;
+
+	reset_record(m);
 	if (r->netns == NULL) {
 		finish_attachment(m, record_addresses(m));
 		return;
@@ -596,6 +603,22 @@ static void begin_remove(struct attachment *m)
 	run_cni(m, CNI_DEL, on_removed);
 }
 
+/*
+ * A power cut can leave the record empty, while plugins keep the pod's address. A CRI runtime calls
+ * them itself. The interfaces disappear with the namespace, or with the DEL after a failed ADD.
+ */
+static void remove_without_record(struct attachment *m)
+{
+	reset_record(m);
+	if (m->request->netns != NULL && take_current_conf(m)) {
+		/* The pod may be from the time of the generated configuration. */
+		leases_release(name_leases(&m->arena, m->attach), m->request->uid);
+		begin_remove(m);
+	} else {
+		complete_remove(m);
+	}
+}
+
 static void on_checked(struct cni_run *run, struct err *err)
 {
 	struct attachment *m = container_of(run, struct attachment, run);
@@ -639,10 +662,9 @@ static void begin_request(struct attachment *m)
 	struct err *e = find_record(m);
 
 	if (e != NULL && (!m->add || e->code == ERR_CORRUPT)) {
-		/* The interfaces disappear with the namespace, or with the DEL after a failed ADD. */
 		log_warn("cannot read the network record of a pod", LOG_ERR(e));
 		err_free(e);
-		complete_remove(m);
+		remove_without_record(m);
 	} else if (e != NULL) {
 		finish_attachment(m, e);
 	} else if (!m->found || m->record.conf.len == 0) {
