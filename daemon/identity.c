@@ -266,6 +266,14 @@ struct node_issuer {
 	struct pki_authority *authority;
 };
 
+/* A power cut can leave the key of a hollow node empty beside a whole certificate. */
+static bool key_is_whole(const char *key)
+{
+	scoped_err struct err *e = pki_verify_key(key);
+
+	return e == NULL;
+}
+
 static struct err *issue_node(const struct node_issuer *issuer, const char *node)
 {
 	scoped_free char *ca_cert = mem_printf("%s/ca.crt", issuer->pki);
@@ -276,7 +284,7 @@ static struct err *issue_node(const struct node_issuer *issuer, const char *node
 	struct pki_request request;
 
 	request = node_request(&a, node, issuer->address);
-	if (pair_is_usable(ca_cert, cert, key, request.sans[1]))
+	if (pair_is_usable(ca_cert, cert, key, request.sans[1]) && key_is_whole(key))
 		return NULL;
 	if (issuer->authority == NULL)
 		return pki_issue(ca_cert, ca_key, &request, cert, key);
