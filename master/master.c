@@ -160,6 +160,7 @@ static void on_status(void *data)
 
 	store_status_get(m->store, &st);
 	check_settings(m, &st);
+	session_table_note_masters(m->sessions, st.api_urls_digest);
 	if (st.ready)
 		daemon_wake();
 	if (m->vip != NULL)

@@ -494,6 +494,7 @@ struct store_status {
 	uint64_t alarm_member;
 	struct store_member members[7];
 	size_t member_count;
+	uint64_t api_urls_digest; /* Changes with the members' api_url. */
 };
 /* "leader", "follower", "witness", "learner", "unformed" or "down", as this member sees it. */
 const char *store_member_role(const struct store_status *st, const struct store_member *m);
@@ -504,8 +505,8 @@ bool store_has_majority_without(const struct store_status *st, uint64_t id);
 void store_status_get(const struct store *s, struct store_status *ret);
 /* Its state may be wrong, or far older than what it has served before. Any thread. */
 bool store_is_unreliable(const struct store *s);
-/* Called on `loop` after each change of role, leader, readiness or alarm. At most one for each
- * store and loop. */
+/* Called on `loop` after each change of role, leader, readiness, alarm or api_urls_digest. At most
+ * one for each store and loop. */
 void store_status_watch(struct store *s, struct loop *loop, void (*changed)(void *data),
 			void *data);
 

@@ -6,6 +6,7 @@
  * Changes of role, leader, readiness and alarm are published at once and reported to watchers;
  * indexes and sizes are published at most every 20 ms.
  */
+#include "base/map.h"
 #include "base/metrics.h"
 #include "store/state_machine.h"
 #include "store/store_private.h"
@@ -101,6 +102,18 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 	copy_text(to->settings, sizeof(to->settings), info->settings);
 }
 
+/* A sum, since the order of the members does not matter. */
+static uint64_t digest_api_urls(const struct store_status *st)
+{
+	uint64_t digest = 0;
+
+	for (size_t i = 0; i < st->member_count; i++) {
+		if (st->members[i].api_url[0] != '\0')
+			digest += hash_bytes(BYTES_STR(st->members[i].api_url));
+	}
+	return digest;
+}
+
 static void fill_status(const struct store *s, struct store_status *st)
 {
 	const bool is_disputed = store_is_disputed(s);
@@ -139,6 +152,7 @@ static void fill_status(const struct store *s, struct store_status *st)
 	st->alarm_nospace = state_alarm_nospace(s->state, &st->alarm_member);
 	for (size_t i = 0; i < s->applied_conf.count && i < ARRAY_SIZE(st->members); i++)
 		fill_member(s, &s->applied_conf.members[i], &st->members[st->member_count++]);
+	st->api_urls_digest = digest_api_urls(st);
 }
 
 static bool must_notify(const struct store_status *a, const struct store_status *b)
@@ -146,7 +160,8 @@ static bool must_notify(const struct store_status *a, const struct store_status 
 	/* Components that are active while this member leads work in one term. */
 	return a->leader_id != b->leader_id || a->role != b->role || a->ready != b->ready ||
 	       (a->role == STORE_LEADER && a->term != b->term) ||
-	       a->alarm_nospace != b->alarm_nospace || a->key_generation != b->key_generation;
+	       a->alarm_nospace != b->alarm_nospace || a->key_generation != b->key_generation ||
+	       a->api_urls_digest != b->api_urls_digest;
 }
 
 static void call_watcher(struct loop_post *post)

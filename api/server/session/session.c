@@ -116,6 +116,12 @@ static void send_view(struct session *s, bool welcome, uint64_t sequence, const 
 	session_send(s, &m);
 }
 
+/* As the answer to no heartbeat, which agents of every version understand. */
+static void send_masters(struct session_entry *e)
+{
+	send_view(container_of(e, struct session, entry), false, 0, "");
+}
+
 /* ---- the agent as an observer ---- */
 
 static void send_probe(struct session_entry *e, const Tripod__V1__Probe *probe)
@@ -215,6 +221,7 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 		.version = arena_strdup(&s->arena, m->version),
 		.certificate_expires_s = s->call->peer->not_after_s,
 		.loop = s->call->loop,
+		.send_masters = send_masters,
 		.send_probe = send_probe,
 	};
 	session_table_add(s->server->config.sessions, &s->entry);

@@ -12,6 +12,7 @@
 #include "api/server/session/probe_reports.h"
 #include "api/server/session/tunnels.h"
 #include "api/server/usage/usage.h"
+#include "base/map.h"
 
 struct session_table {
 	pthread_mutex_t lock;
@@ -21,6 +22,7 @@ struct session_table {
 	struct session_pace pace;
 	const char *settings;
 	uint64_t settings_digest;
+	uint64_t masters_digest;
 	uint64_t alone_ms; /* When contact with the leader was first missing; 0 = it is not. */
 	struct usage_table *usage;
 	struct probe_reports *probe_reports;
@@ -367,6 +369,64 @@ struct session_entry *session_table_copy(struct session_table *t, struct arena *
 	pthread_mutex_unlock(&t->lock);
 	*ret_count = n;
 	return copy;
+}
+
+/* ---- changes of the masters ---- */
+
+/* One for all sessions of a loop. */
+struct masters_notice {
+	struct loop_post post;
+	struct session_table *table;
+	struct loop *loop;
+};
+
+static void on_masters_notice(struct loop_post *post)
+{
+	scoped_free struct masters_notice *notice = container_of(post, struct masters_notice, post);
+	struct session_table *t = notice->table;
+	struct session_entry **found;
+	scoped_arena a = { 0 };
+	size_t n = 0;
+
+	pthread_mutex_lock(&t->lock);
+	found = arena_alloc(&a, (t->count + 1) * sizeof(struct session_entry *));
+	LIST_FOR(l, &t->entries) {
+		struct session_entry *e = container_of(l, struct session_entry, link);
+
+		if (e->loop == notice->loop)
+			found[n++] = e;
+	}
+	pthread_mutex_unlock(&t->lock);
+	for (size_t i = 0; i < n; i++) /* Only this thread removes them, and not while it sends. */
+		found[i]->send_masters(found[i]);
+}
+
+/* With the lock, so that the loops of the sessions still run. */
+static void post_masters_notices(struct session_table *t)
+{
+	struct map notified = { 0 };
+
+	LIST_FOR(l, &t->entries) {
+		struct loop *loop = container_of(l, struct session_entry, link)->loop;
+		struct masters_notice *notice;
+
+		if (loop == NULL || map_get_u64(&notified, (uintptr_t)loop) != NULL)
+			continue;
+		map_set_u64(&notified, (uintptr_t)loop, loop);
+		notice = NEW(struct masters_notice);
+		*notice = (struct masters_notice){ .table = t, .loop = loop };
+		loop_post(loop, &notice->post, on_masters_notice);
+	}
+	map_deinit(&notified);
+}
+
+void session_table_note_masters(struct session_table *t, uint64_t digest)
+{
+	pthread_mutex_lock(&t->lock);
+	if (digest != t->masters_digest)
+		post_masters_notices(t);
+	t->masters_digest = digest;
+	pthread_mutex_unlock(&t->lock);
 }
 
 /* ---- observers ---- */

@@ -23,8 +23,9 @@ struct session_entry {
 	bool heard;               /* A heartbeat has ever come. */
 	uint64_t heard_ms;        /* When the last one came; monotonic. */
 	bool overdue;             /* session_table_take_overdue has returned it since. */
-	/* The session's loop, on which send_probe is called. NULL: it takes no probes. */
+	/* The session's loop, on which the next two are called. NULL: they are never called. */
 	struct loop *loop;
+	void (*send_masters)(struct session_entry *e);
 	void (*send_probe)(struct session_entry *e, const Tripod__V1__Probe *probe);
 };
 
@@ -57,6 +58,11 @@ void session_table_add(struct session_table *t, struct session_entry *e);
 void session_table_remove(struct session_table *t, struct session_entry *e);
 void session_table_report(struct session_table *t, struct session_entry *e, bool ready,
 			  uint32_t pods, uint64_t ca, uint64_t now_ms);
+/*
+ * If `digest` is new, every session soon sends the list of masters. An agent that learned of a new
+ * master only with its next heartbeat would be cut off if its own master died before that.
+ */
+void session_table_note_masters(struct session_table *t, uint64_t digest);
 /* The resource usage of all nodes of the cluster (usage.h); belongs to the table. */
 struct usage_table *session_table_usage(const struct session_table *t);
 /* The tunnels of nodes (tunnels.h); belong to the table. */

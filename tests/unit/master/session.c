@@ -332,6 +332,28 @@ TEST(agent_session, requests_are_made_as_the_node)
 	bench_close(&b);
 }
 
+TEST(agent_session, changed_masters_are_sent_once_without_a_heartbeat)
+{
+	struct bench b;
+
+	bench_open(&b);
+	client_open(&b, "n1");
+	send_hello(&b, "n1", "");
+	want(&b, "welcome c|");
+	session_table_note_masters(b.sessions, 5);
+	want(&b, "beat 0|");
+	session_table_note_masters(b.sessions, 5);
+	send_beat(&b, 1);
+	while (b.said.len == 0)
+		run(&b);
+	CHECK(bytes_eq(buf_bytes(&b.said), BYTES_STR("beat 1|")));
+	/* The session ends before its loop gets the notice. */
+	session_table_note_masters(b.sessions, 6);
+	close_server(&b);
+	client_close(&b);
+	bench_close(&b);
+}
+
 TEST(agent_session, only_nodes_can_open_one_for_their_own_name)
 {
 	static const struct {
