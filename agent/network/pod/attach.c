@@ -8,6 +8,7 @@
  *           any other record, or CHECK failed -> DEL -> as without a record
  *   remove  no record -> done
  *           record -> DEL -> remove record and host ports -> done
+ *   both    damaged record -> DEL with the current configuration -> as without a record
  *
  * ADD of the generated configuration is tried without the plugins first (veth.h).
  *
@@ -563,12 +564,10 @@ static void complete_remove(struct attachment *m)
  * directory has no other one. */
 static bool take_current_conf(struct attachment *m)
 {
-	scoped_err struct err *e = NULL;
 	struct bytes text;
 	bool found = false;
+	scoped_err struct err *e = attach_conf_read(m->attach->conf_dir, &m->arena, &found, &text);
 
-	if (m->attach->config.mode != CNI_MODE_BUILTIN)
-		e = attach_conf_read(m->attach->conf_dir, &m->arena, &found, &text);
 	if (e != NULL || !found || bytes_eq(text, m->record.conf))
 		return false;
 	m->record.conf = text;
@@ -604,13 +603,15 @@ static void begin_remove(struct attachment *m)
 }
 
 /*
- * A power cut can leave the record empty, while plugins keep the pod's address. A CRI runtime calls
- * them itself. The interfaces disappear with the namespace, or with the DEL after a failed ADD.
+ * A power cut can leave the record empty, while plugins keep the pod's address. There is no DEL for a
+ * CRI runtime, which calls the plugins itself, nor for a pod that has lost its name too: a plugin
+ * might refuse that DEL for ever. The interfaces disappear with the namespace, or with the DEL after
+ * a failed ADD.
  */
 static void remove_without_record(struct attachment *m)
 {
 	reset_record(m);
-	if (m->request->netns != NULL && take_current_conf(m)) {
+	if (m->request->netns != NULL && m->request->name[0] != '\0' && take_current_conf(m)) {
 		/* The pod may be from the time of the generated configuration. */
 		leases_release(name_leases(&m->arena, m->attach), m->request->uid);
 		begin_remove(m);
