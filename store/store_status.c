@@ -4,7 +4,8 @@
  * which something changed.
  *
  * Changes of role, leader, readiness and alarm are published at once and reported to watchers;
- * indexes and sizes are published at most every 20 ms.
+ * indexes and sizes are published at most every 20 ms. Changes of the members' API URLs are
+ * reported with that delay.
  */
 #include "base/map.h"
 #include "base/metrics.h"
