@@ -347,7 +347,7 @@ TEST(agent_session, changed_masters_are_sent_once_without_a_heartbeat)
 	while (b.said.len == 0)
 		run(&b);
 	CHECK(bytes_eq(buf_bytes(&b.said), BYTES_STR("beat 1|")));
-	/* The session ends before its loop gets the notice. */
+	/* The server begins to close while a notice is pending. */
 	session_table_note_masters(b.sessions, 6);
 	close_server(&b);
 	client_close(&b);
