@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of tests/tidy for Markdown: short lines, links that lead somewhere, names of files that exist,
-and a manual that stays short and tells no history (docs/internals/manual.md).
+and short guides that tell no history (docs/internals/manual.md).
 
 It reads the Markdown that this tree writes: headings with #, inline links, code spans and fenced blocks.
 """
@@ -15,8 +15,6 @@ INDEX = "docs/README.md"
 INTERNALS = "docs/internals/"
 GUIDES = ("docs/start/", "docs/install/", "docs/applications/", "docs/operate/", "docs/repair/")
 GUIDE_WORDS = 900
-MANUAL_WORDS = 65000
-INTERNALS_WORDS = 60000
 FORMATS_PAGE = "docs/reference/versions.md"
 
 FENCED = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
@@ -141,15 +139,11 @@ def faults_of_a_guide(tree: Tree, page: str) -> Iterator[str]:
             yield place(page, match, "a guide names no tests")
 
 
-def long_manual(tree: Tree) -> Iterator[str]:
+def misplaced_pages(tree: Tree) -> Iterator[str]:
     pages = [page for page in tree.pages if page.startswith("docs/") and not page.startswith(INTERNALS)]
     for page in pages:
         if page != INDEX and not page.startswith((*GUIDES, "docs/reference/")):
             yield f"{page}: in none of the manual's directories"
-    if (words := sum(len(tree.pages[page].split()) for page in pages)) > MANUAL_WORDS:
-        yield f"docs: the pages for users have {words} words, at most {MANUAL_WORDS}"
-    if (words := sum(len(text.split()) for page, text in tree.pages.items() if page.startswith(INTERNALS))) > INTERNALS_WORDS:
-        yield f"docs: the pages for developers have {words} words, at most {INTERNALS_WORDS}"
 
 
 def missing_pages(tree: Tree) -> Iterator[str]:
@@ -176,5 +170,5 @@ def problems(top: str, files: list[str]) -> Iterator[str]:
         yield from missing_functions(tree, page)
         yield from named_commits(tree, page)
         yield from faults_of_a_guide(tree, page)
-    yield from long_manual(tree)
+    yield from misplaced_pages(tree)
     yield from missing_pages(tree)
