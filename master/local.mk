@@ -35,6 +35,8 @@ master_libmaster_a_SOURCES = \
 	master/backup/replay.h \
 	master/backup/s3.c \
 	master/backup/s3.h \
+	master/backup/s3_signature.c \
+	master/backup/s3_signature.h \
 	master/backup/s3_text.c \
 	master/backup/s3_text.h \
 	master/backup/schedule.c \

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: requests to S3, signed by libcurl (Signature Version 4).
- *
- * libcurl 7.88 signs path and query as they are, and hashes no upload. So queries are written in
- * canonical order and encoding, and each request has x-amz-content-sha256. It also signs every header
- * that it is given, so none of its own is suppressed. Redirects are not followed.
+ * io: requests to S3. Their URLs are written in the canonical form of s3_signature.h, and sent as
+ * they are. Redirects are not followed.
  */
 #include "master/backup/s3.h"
 
@@ -13,10 +10,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/encoding.h"
 #include "base/limits.h"
 #include "base/os/system_clock.h"
-#include "master/backup/digest.h"
+#include "master/backup/s3_signature.h"
 #include "net/curl_library.h"
 
 #define CONNECT_S        10L
@@ -142,27 +138,16 @@ static int on_progress(void *user, curl_off_t total, curl_off_t now, curl_off_t 
 /* Returns the headers, which the caller frees after the request. */
 static struct curl_slist *set_signature(struct arena *a, const struct exchange *x)
 {
-	const Tripod__Backup__Bucket *b = &x->s3->signer;
+	const struct s3_request request = { x->method, x->url, x->body, arena_text(a, x->md5),
+					    system_wall_s() };
 	const struct curl_library *lib = x->s3->lib;
-	char hash[2 * sizeof(x->body.sha256) + 1];
-	struct curl_slist *headers;
-	CURL *c = x->s3->curl;
+	struct curl_slist *headers = NULL;
 
-	hex_encode(x->body.sha256, sizeof(x->body.sha256), hash);
-	headers = lib->curl_slist_append(NULL, arena_printf(a, "x-amz-content-sha256: %s", hash));
-	if (x->md5.len > 0)
-		headers = lib->curl_slist_append(
-			headers, arena_printf(a, "content-md5: %s", arena_text(a, x->md5)));
-	if (b->session_token[0] != '\0')
-		headers = lib->curl_slist_append(
-			headers, arena_printf(a, "x-amz-security-token: %s", b->session_token));
-	lib->curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
-	lib->curl_easy_setopt(c, CURLOPT_AWS_SIGV4, arena_printf(a, "aws:amz:%s:s3", b->region));
-	/* Never Basic, also if this libcurl cannot sign. */
-	if (lib->curl_easy_setopt(c, CURLOPT_HTTPAUTH, CURLAUTH_AWS_SIGV4) == CURLE_OK) {
-		lib->curl_easy_setopt(c, CURLOPT_USERNAME, b->access_key);
-		lib->curl_easy_setopt(c, CURLOPT_PASSWORD, b->secret_key);
-	}
+	for (const char **line = s3_request_sign(a, &request, &x->s3->signer); *line != NULL;
+	     line++)
+		headers = lib->curl_slist_append(headers, *line);
+	lib->curl_easy_setopt(x->s3->curl, CURLOPT_HTTPHEADER, headers);
+	lib->curl_easy_setopt(x->s3->curl, CURLOPT_PATH_AS_IS, 1L);
 	return headers;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Addresses, credentials and responses of S3. */
+/* Addresses, credentials, signatures and responses of S3. */
+#include "master/backup/s3_signature.h"
 #include "master/backup/s3_text.h"
 #include "tests/unit/tables.h"
 
@@ -84,6 +85,36 @@ TEST(s3_text, credentials_of_a_role_must_be_complete)
 		  "i s t");
 	CHECK_ERR(s3_credentials_parse(&a, BYTES_STR("<html>"), &b), ERR_PROTOCOL);
 	CHECK_ERR(s3_credentials_parse(&a, BYTES_STR("{\"AccessKeyId\":\"i\"}"), &b), ERR_PROTOCOL);
+}
+
+static const char *sign_request(const char *url, const Tripod__Backup__Bucket *b)
+{
+	const struct s3_request r = { "GET", url, digest_of_bytes(BYTES("", 0)), "", 1369353600 };
+	const char *text = "";
+
+	for (const char **line = s3_request_sign(&a, &r, b); *line != NULL; line++)
+		text = arena_printf(&a, "%s%s\n", text, *line);
+	return text;
+}
+
+/* The credentials and the first signature are those of the example in the reference of S3's API. */
+TEST(s3_text, a_signature_covers_the_request_as_it_is_sent)
+{
+	static const char signature[] =
+		"SignedHeaders=host;x-amz-content-sha256;x-amz-date, Signature="
+		"34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7\n";
+	static const char *const rows[][2] = {
+		{ "https://examplebucket.s3.amazonaws.com/?max-keys=2&prefix=J", signature },
+		{ "https://examplebucket.s3.amazonaws.com:443/?max-keys=2&prefix=J", signature },
+		{ "http://[::1]:80/b", "host: [::1]\n" },
+		{ "http://host:443/b", "host: host:443\n" },
+	};
+	Tripod__Backup__Bucket b = make_bucket();
+
+	b.region = arena_strdup(&a, "us-east-1");
+	b.secret_key = arena_strdup(&a, "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY");
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		CHECK(strstr(sign_request(rows[i][0], &b), rows[i][1]) != NULL);
 }
 
 TEST(s3_text, elements_are_found_in_order_and_decoded)
