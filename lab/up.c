@@ -12,6 +12,8 @@
 #include "agent/node/preflight/preflight.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/cluster_network.h"
+#include "api/machinery/input/human_time.h"
+#include "daemon/config/config_reader.h"
 #include "base/address.h"
 #include "base/os/file.h"
 #include "base/rand.h"
@@ -247,7 +249,10 @@ static struct err *update_config(struct cluster *c, const struct topology_node *
 	for (size_t i = 0; i < value_member_count(&present); i++) {
 		const struct member *m = value_member_at(&present, i);
 		const struct value *own = value_get_key(&config, member_key(m));
+		const struct config_key *k = config_key_find(member_key(m));
 
+		if (k != NULL && value_get(options, k->name) != NULL)
+			continue; /* The file may have it under a former name. */
 		if (!is_own_key(member_key(m), moved))
 			value_set_key(a, &config, member_key(m), m->value);
 		else if (!moved && !bytes_eq_str(member_key(m), "hollow") &&
@@ -277,6 +282,13 @@ static void set_number(struct cluster *c, struct value *object, const char *key,
 {
 	if (number != 0)
 		value_set(&c->arena, object, key, value_int(number));
+}
+
+/* 0: the default applies. */
+static void set_duration(struct cluster *c, struct value *object, const char *key, int64_t ms)
+{
+	if (ms != 0)
+		value_set_str(&c->arena, object, key, human_duration_text(&c->arena, ms));
 }
 
 static const char *join_addresses(struct cluster *c, const char *address, const char *other)
@@ -322,10 +334,9 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 	set_text(c, &config, "podCIDR", pod_range);
 	set_text(c, &config, "serviceCIDR", choose_service_range(c));
 	set_text(c, &options, "podNetwork", tuning->pod_network);
-	set_number(c, &options, "historyMs", tuning->history_ms);
-
-	set_number(c, &options, "nodeGraceMs", tuning->node_grace_ms);
-	set_number(c, &options, "eventTTLMs", tuning->event_ttl_ms);
+	set_duration(c, &options, "revisionRetention", tuning->history_ms);
+	set_duration(c, &options, "nodeGrace", tuning->node_grace_ms);
+	set_duration(c, &options, "eventTTL", tuning->event_ttl_ms);
 	set_number(c, &options, "quotaBytes", tuning->quota_bytes);
 	if (!config_file_exists(cluster_path(c, "conf/%s.json", n->name))) {
 		const struct value fixed = settings_seed_for_files(&c->arena, &tuning->seed);

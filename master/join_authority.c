@@ -83,14 +83,12 @@ static struct err *read_keys(const char *path, struct arena *a, enum config_scop
 	return NULL;
 }
 
-/* The machine that joins may run the previous release, or return to it. */
 static struct err *read_settings(const struct join_authority *j, struct buf *ret)
 {
 	scoped_arena a = { 0 };
 	struct value shared;
 
 	TRY(read_keys(authority_of(j)->config_file, &a, SCOPE_FIXED, &shared));
-	shared = config_in_former_terms(&a, &shared);
 	json_write(ret, &shared);
 	return NULL;
 }

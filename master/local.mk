@@ -53,6 +53,8 @@ master_libmaster_a_SOURCES = \
 	master/backup/upload_step.h \
 	master/backup/uploader.c \
 	master/backup/uploader.h \
+	master/blocking_write.c \
+	master/blocking_write.h \
 	master/certificates.c \
 	master/certificates.h \
 	master/cloud/component.c \
@@ -180,8 +182,13 @@ master_libmaster_a_SOURCES = \
 	master/servers.c \
 	master/servers.h \
 	master/settings/authority.c \
+	master/settings/defaults.c \
+	master/settings/defaults.h \
 	master/settings/follower.c \
 	master/settings/follower.h \
+	master/settings/migration.c \
+	master/settings/migration.h \
+	master/settings/migration_step.c \
 	master/settings/tuning.c \
 	master/settings/tuning.h \
 	master/store_start.c \
@@ -233,6 +240,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/manifests.c \
 	tests/unit/master/privileges.c \
 	tests/unit/master/machines.c \
+	tests/unit/master/migration.c \
 	tests/unit/master/rollout_formats.c \
 	tests/unit/master/rollout_reboot.c \
 	tests/unit/master/rollout_upgrade.c \

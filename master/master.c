@@ -58,7 +58,9 @@
 #include "master/peer_addresses.h"
 #include "master/renewals.h"
 #include "master/servers.h"
+#include "master/settings/defaults.h"
 #include "master/settings/follower.h"
+#include "master/settings/migration.h"
 #include "master/store_start.h"
 #include "master/vip.h"
 #include "master/watchdog.h"
@@ -141,7 +143,7 @@ static void check_settings(struct master *m, const struct store_status *st)
 	for (size_t i = 0; i < st->member_count && self != NULL; i++) {
 		const struct store_member *x = &st->members[i];
 
-		/* Older versions do not publish theirs. */
+		/* A witness has none, nor has a member that has yet to describe itself. */
 		if (self->settings[0] != '\0' && x->settings[0] != '\0' &&
 		    strcmp(x->settings, self->settings) != 0)
 			other = x;
@@ -423,15 +425,16 @@ static void follow_keys(struct master *m)
 static struct err *follow_settings(struct master *m)
 {
 	struct arena *a = &m->config.arena;
-	const struct value defaults = master_tuning_new_defaults(a, &m->config);
-	struct value objects;
+	const struct value defaults = defaults_record(a, &m->config, NULL);
+	struct value objects = value_list();
 
 	m->settings.tuning = (struct master_tuning){ &m->config, m->store, m->store_loop,
 						     m->sessions, m->control };
 	master_settings_start(&m->settings, m->store, m->auth_loop, &m->config, m->audit);
 	if (m->bootstrap == NULL || !m->settings.login.unknown)
 		return NULL;
-	TRY(master_tuning_new_objects(a, &m->config, &objects));
+	defaults_add_ingress_class(a, &objects);
+	TRY(defaults_add_backups(a, &m->config, &objects));
 	api_bootstrap_set_defaults(m->bootstrap, arena_json_text(a, &defaults), objects);
 	return NULL;
 }
@@ -685,6 +688,8 @@ static void on_wake(void *data)
 	const bool was_settled = m->settings.settled;
 
 	master_settings_update(&m->settings);
+	if (m->settings.settled && !m->config.store_only)
+		migration_run(m->store, m->auth_loop, &m->config);
 	notifier_update(m->notifier, m->settings.applied);
 	if (m->settings.settled && !was_settled)
 		loop_post(m->store_loop, &m->settled_post, on_settled_post);

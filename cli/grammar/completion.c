@@ -92,7 +92,8 @@ static void offer_values(const struct candidates *to, const char *form)
 	for (size_t i = 0; strcmp(form, "SETTING") == 0 && section_name_at(i) != NULL; i++)
 		offer_word(to, section_name_at(i), "");
 	for (EACH_CONFIG_KEY(k)) {
-		if (strcmp(form, "SETTING") == 0 && k->scope >= SCOPE_RESTART)
+		if (strcmp(form, "SETTING") == 0 && k->scope >= SCOPE_RESTART &&
+		    !config_key_is_retired(k))
 			offer_word(to, k->name, "");
 	}
 	for (size_t i = 0; strcmp(form, "KIND") == 0 && i < s->kind_count; i++) {

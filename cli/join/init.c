@@ -139,9 +139,9 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 static bool will_prefer_crun(const struct init_options *o)
 {
 	const struct config_key *k = config_key_find(BYTES_STR("preferCrun"));
-	const struct value fresh = config_key_default(k, true);
+	const struct value by_default = config_key_default(k);
 
-	return value_true(value_get(&o->seed, k->name) ?: &fresh);
+	return value_true(value_get(&o->seed, k->name) ?: &by_default);
 }
 
 /*
@@ -226,7 +226,7 @@ static struct err *start_master(struct installation *m)
 				&answer);
 	while (wait_retry(&w, e));
 	TRY(e);
-	value_remove(&config, "initialBackups"); /* Earlier releases do not know the key. */
+	value_remove(&config, "initialBackups"); /* It has had its only effect. */
 	value_set_str(&m->arena, &config, "initialClusterState", "existing");
 	return config_file_write(path, &config);
 }

@@ -155,7 +155,7 @@ static struct value make_comparable(struct arena *a, const struct config_key *k,
 struct document_entry document_find_key(struct arena *a, const struct value *current,
 					const struct value *reports, const struct config_key *k)
 {
-	struct document_entry entry = { SOURCE_DEFAULT, config_key_default(k, false) };
+	struct document_entry entry = { SOURCE_DEFAULT, config_key_default(k) };
 	struct value by_master = value_object();
 	bool differs = false;
 

@@ -57,7 +57,7 @@ static void print_wrapped(const char *text, int indent)
 
 static const char *describe_value(struct arena *a, const struct config_key *k)
 {
-	const char *fallback = k->fresh ?: k->fallback ?: k->type == KEY_FLAG ? "false" : NULL;
+	const char *fallback = k->fallback ?: k->type == KEY_FLAG ? "false" : NULL;
 
 	return arena_printf(
 		a, "%s%s%s%s", config_key_describe(a, k),
@@ -108,6 +108,8 @@ struct err *run_config_reference(struct call *call)
 		print_wrapped(introduction, 0);
 	}
 	for (EACH_CONFIG_KEY(k)) {
+		if (config_key_is_retired(k))
+			continue;
 		if (k->heading != NULL)
 			printf(as_manual_page ? ".SS %s\n" : "\n## %s\n\n", k->heading);
 		print_entry(a, as_manual_page, k->name, describe_key(a, k));
@@ -155,10 +157,12 @@ static void add_property(struct arena *a, struct value *object, const struct con
 	const struct value item =
 		make_typed(a, k->type == KEY_SWITCHES ? "[\"boolean\",\"string\"]" : "\"string\"");
 
-	if (k->help != NULL)
+	if (config_key_is_retired(k))
+		value_set(a, &s, "deprecated", value_bool(true));
+	else if (k->help != NULL)
 		value_set_str(a, &s, "description", remove_links(a, describe_key(a, k)));
-	if (config_key_default(k, true).type != VALUE_NULL && k->type != KEY_PATH)
-		value_set(a, &s, "default", config_key_default(k, true));
+	if (config_key_default(k).type != VALUE_NULL && k->type != KEY_PATH)
+		value_set(a, &s, "default", config_key_default(k));
 	for (size_t i = 0; k->choices != NULL && k->choices[i] != NULL; i++)
 		value_append(a, value_need_list(a, &s, "enum"), value_str(k->choices[i]));
 	if (k->type == KEY_NUMBER || k->type == KEY_DURATION ||

@@ -104,6 +104,8 @@ static struct err *list_settings(struct settings_run *r, struct value *settings,
 			LISTING_ROW(&l, name, e.source == SOURCE_SETTING ? "set" : "-");
 		} else {
 			e = document_find_key(r->a, &current, &r->reports, k);
+			if (config_key_is_retired(k) && e.source == SOURCE_DEFAULT)
+				continue;
 			LISTING_ROW(&l, name, source_names[e.source],
 				    document_text(r->a, &e.value));
 			value_set(r->a, &item, "value", e.value);
@@ -146,7 +148,9 @@ static void print_document(struct settings_run *r, const struct value *shown)
 		const struct document_entry e = document_find_key(r->a, shown, &r->reports, k);
 		const bool given = e.source == SOURCE_SETTING || e.source == SOURCE_FILE;
 
-		heading = k->heading ?: heading;
+		heading = config_key_is_retired(k) ? NULL : k->heading ?: heading;
+		if (config_key_is_retired(k) && e.source == SOURCE_DEFAULT)
+			continue;
 		if (k->scope < SCOPE_FIXED &&
 		    (k->scope == SCOPE_MACHINE || e.source == SOURCE_DEFAULT))
 			continue;
@@ -733,7 +737,7 @@ struct value settings_seed_for_files(struct arena *a, const struct value *seed)
 		if (k->scope == SCOPE_FIXED)
 			value_take(a, &fixed, seed, k->name);
 	}
-	return config_in_former_terms(a, &fixed);
+	return fixed;
 }
 
 struct err *settings_seed_apply(const char *master_file, const struct value *seed,

@@ -116,9 +116,9 @@ const struct config_key *config_key_find(struct bytes name)
 	return NULL;
 }
 
-struct value config_key_default(const struct config_key *k, bool fresh)
+struct value config_key_default(const struct config_key *k)
 {
-	const char *text = fresh && k->fresh != NULL ? k->fresh : k->fallback;
+	const char *text = k->fallback;
 
 	if (k->type == KEY_FLAG)
 		return value_bool(text != NULL && strcmp(text, "true") == 0);
@@ -370,7 +370,7 @@ static void *find_field(const struct config_reader *r, const struct config_item 
 
 static void store_default(struct config_reader *r, const struct config_key *k, void *field)
 {
-	struct config_item it = { k, r->a, field, .value = config_key_default(k, false) };
+	struct config_item it = { k, r->a, field, .value = config_key_default(k) };
 	scoped_free char *dir = NULL;
 
 	if (k->fallback[0] != '.') {

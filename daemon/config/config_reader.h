@@ -37,6 +37,11 @@ enum {
 	/* Files that worked must still work: a relative path or an unknown member is only a warning. */
 	KEY_LENIENT = 16,
 	KEY_BYTES = 32, /* A number may also be a quantity such as 4Gi. */
+	/*
+	 * A switch that is on, and no longer offered. Where a file or the settings have it off, it stays off,
+	 * so that an upgrade overrules nobody.
+	 */
+	KEY_RETIRED = 64,
 };
 
 /* A value of the right type and range, or one item of a list or map. */
@@ -64,7 +69,6 @@ struct config_key {
 	const struct config_key *members;
 	struct err *(*parse)(const struct config_item *item); /* Checks or converts further. */
 	const char *fallback; /* The default. "./name" is beside the configuration file. */
-	const char *fresh;    /* The default that a new cluster records in its store instead. */
 	const char *needs;    /* The key without which this one has no effect. */
 	const char *reason;   /* Why `tripod settings` cannot change a key of SCOPE_FIXED. */
 	const char *heading;  /* Of the group in the manual that begins here. */
@@ -81,11 +85,15 @@ static inline size_t config_key_offset(const struct config_key *k, enum config_d
 	return d == CONFIG_MASTER ? k->master : k->agent;
 }
 
+static inline bool config_key_is_retired(const struct config_key *k)
+{
+	return (k->flags & KEY_RETIRED) != 0;
+}
+
 /* The first row of that name or former name, or NULL. */
 const struct config_key *config_key_find(struct bytes name);
 const char *config_key_former_name(const struct config_key *k); /* NULL: it had no other. */
-/* Null if the key has none. `fresh`: that of a new cluster. */
-struct value config_key_default(const struct config_key *k, bool fresh);
+struct value config_key_default(const struct config_key *k);    /* Null if the key has none. */
 /* "a number from 1 to 64" */
 const char *config_key_describe(struct arena *a, const struct config_key *k);
 /* Durations as configurations have them: "90s", "24h", "forever". */

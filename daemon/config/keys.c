@@ -289,6 +289,7 @@ static struct err *read_grace(const struct config_item *it)
 #define ITEMS(type, field, number, most)                                                           \
 	.max = (most), .size = sizeof(*((struct type *)0)->field),                                 \
 	.count = offsetof(struct type, number) - offsetof(struct type, field)
+#define RETIRED          SCOPE(LIVE), .flags = KEY_RETIRED, .fallback = "true"
 #define SCOPE(which)     .scope = SCOPE_##which
 #define RANGE(low, high) .min = (low), .max = (high)
 #define ONE_OF(...)                                                                                \

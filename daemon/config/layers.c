@@ -64,7 +64,7 @@ struct value config_value_of(const struct value *values, const struct config_key
 
 	if (strcmp(k->name, "podNetwork") == 0 && value_is(value_get(values, "cni"), "external"))
 		return value_str("none");
-	return v != NULL ? *v : config_key_default(k, false);
+	return v != NULL ? *v : config_key_default(k);
 }
 
 const char *config_list_pending(struct arena *a, const struct value *running,
@@ -138,24 +138,6 @@ struct err *config_settings_check(struct arena *a, struct value *settings)
 {
 	return check_for_daemon(a, settings, CONFIG_MASTER)
 		       ?: check_for_daemon(a, settings, CONFIG_AGENT);
-}
-
-struct value config_in_former_terms(struct arena *a, const struct value *values)
-{
-	struct value former = value_object();
-
-	for (EACH_CONFIG_KEY(k)) {
-		const struct value *v = value_get(values, k->name);
-		const char *name = config_key_former_name(k) ?: k->name;
-		int64_t ms;
-
-		if (v != NULL)
-			value_set(a, &former, name,
-				  strstr(name, "Ms") != NULL && config_duration_read(v, &ms)
-					  ? value_int(ms)
-					  : *v);
-	}
-	return former;
 }
 
 struct err *config_agent_load(const char *path, struct config_agent *ret)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The one rule of precedence: a setting of the cluster, else the daemon's file, else the default that
- * the cluster was created with, else that of the table. `layers` is an object {settings, defaults}.
+ * the masters give, else that of the table. `layers` is an object {settings, defaults}.
  * All trees have keys in canonical form, and results borrow from the arguments.
  */
 #ifndef DAEMON_CONFIG_LAYERS_H
@@ -34,7 +34,5 @@ struct value config_apply_scope(struct arena *a, const struct value *running,
 const struct config_key *config_cluster_key(struct bytes name);
 /* Checks those members of `settings` that are such keys, and makes them canonical. */
 struct err *config_settings_check(struct arena *a, struct value *settings) MUST_CHECK;
-/* Canonical keys with the names and units that earlier releases read. */
-struct value config_in_former_terms(struct arena *a, const struct value *values);
 
 #endif

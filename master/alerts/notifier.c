@@ -23,6 +23,7 @@
 #include "base/os/system_clock.h"
 #include "master/alerts/findings.h"
 #include "master/alerts/webhook.h"
+#include "master/blocking_write.h"
 
 #define RECORD_KEY       CLUSTER_SETTINGS_KEY "-alerts"
 #define RECORD_FILE      "%s/alerts.json"
@@ -178,36 +179,18 @@ static void run_group(struct round *r, struct group *g, struct value findings, c
 	}
 }
 
-struct record_write {
-	struct store_write write;
-	sem_t done;
-	bool has_failed;
-};
-
-static void on_written(struct store_write *write, const struct store_result *result)
-{
-	struct record_write *w = container_of(write, struct record_write, write);
-
-	w->has_failed = result->err != NULL;
-	sem_post(&w->done);
-}
-
 static void store_record(struct notifier *n, struct arena *a)
 {
 	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
-	struct record_write w = { { .command = &command, .loop = n->loop, .done = on_written } };
+	scoped_err struct err *e = NULL;
 	struct commit commit = { .txn = TRIPOD__LOG__TXN__INIT };
 
 	commit_put(a, &commit, RECORD_KEY, BYTES_STR(n->cluster.record));
 	command.body_case = TRIPOD__LOG__COMMAND__BODY_TXN;
 	command.txn = &commit.txn;
 	command.leader_term = n->led_term;
-	sem_init(&w.done, 0, 0);
-	store_write_submit(n->store, &w.write);
-	while (sem_wait(&w.done) != 0)
-		;
-	sem_destroy(&w.done);
-	n->cluster.is_unsaved = w.has_failed;
+	e = blocking_write(n->store, n->loop, &command);
+	n->cluster.is_unsaved = e != NULL;
 }
 
 /* A new leader lets one round pass, in which it applies the last record of its predecessor. */

@@ -9,15 +9,14 @@
 #define LOG_COMPONENT "master"
 #include "master/encryption/keeper.h"
 
-#include <semaphore.h>
 #include <urcu/urcu-memb.h>
 
 #include "api/machinery/codec/json.h"
 #include "api/server/settings/encryption.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/progress.h"
 #include "base/os/system_clock.h"
+#include "master/blocking_write.h"
 #include "master/keys/key_files.h"
 #include "net/tls/pki.h"
 #include "store/encryption/kms.h"
@@ -88,38 +87,14 @@ struct err *encryption_keeper_start(struct encryption_keeper *k)
 
 /* ---- on the leader ---- */
 
-struct key_write {
-	struct store_write write;
-	sem_t done;
-	struct err *error;
-};
-
-static void on_written(struct store_write *write, const struct store_result *result)
-{
-	struct key_write *w = container_of(write, struct key_write, write);
-
-	if (result->err != NULL)
-		w->error = err_new(result->err->code, "cannot store new keys: %s",
-				   result->err->message);
-	sem_post(&w->done);
-}
-
 static struct err *write_change(struct round *r, Tripod__Log__KeyChange *change)
 {
 	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
-	struct key_write w = { { .command = &command, .loop = r->k->loop, .done = on_written } };
 
 	command.body_case = TRIPOD__LOG__COMMAND__BODY_KEY_CHANGE;
 	command.key_change = change;
 	log_info("changing the encryption key", LOG_UINT("generation", change->generation));
-	sem_init(&w.done, 0, 0);
-	store_write_submit(r->k->store, &w.write);
-	progress_unwatched_begin();
-	while (sem_wait(&w.done) != 0)
-		;
-	progress_unwatched_end();
-	sem_destroy(&w.done);
-	return w.error;
+	return err_wrap(blocking_write(r->k->store, r->k->loop, &command), "cannot store new keys");
 }
 
 /* While the CA is replaced, masters have different root keys. */
@@ -236,11 +211,12 @@ static bool begin_round(struct encryption_keeper *k, const struct store_status *
 			int64_t revision)
 {
 	if (revision == k->revision && st->key_generation == k->generation && st->term == k->term &&
-	    system_monotonic_ms() < k->next_round_ms)
+	    k->by_default == k->was_by_default && system_monotonic_ms() < k->next_round_ms)
 		return false;
 	k->revision = revision;
 	k->generation = st->key_generation;
 	k->term = st->term;
+	k->was_by_default = k->by_default;
 	k->next_round_ms = system_monotonic_ms() + ROUND_MS;
 	return true;
 }

@@ -19,6 +19,7 @@ struct encryption_keeper {
 	int64_t revision; /* Of the settings. */
 	uint32_t generation;
 	uint64_t term;
+	bool was_by_default;
 	uint64_t next_round_ms;
 	uint64_t first_ready_ms; /* When the store first was; 0: not yet. */
 };

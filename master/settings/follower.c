@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "daemon/config/layers.h"
 #include "daemon/order_restart.h"
+#include "master/settings/defaults.h"
 
 /* If they cannot be read, each row gets a document that it refuses. */
 static struct value read_settings(struct arena *a, const struct store_kv *stored)
@@ -86,12 +87,13 @@ static struct value apply_rows(struct master_settings *s, struct arena *a,
 static struct value read_defaults(struct master_settings *s, struct arena *a,
 				  const struct store_kv *recorded, bool settled)
 {
-	struct value defaults;
+	struct value record;
 
 	if (recorded == NULL && s->login.unknown && !settled)
-		return master_tuning_new_defaults(a, s->config);
-	err_free(cluster_settings_parse(a, recorded, &defaults));
-	return defaults;
+		record = defaults_record(a, s->config, NULL);
+	else
+		err_free(cluster_settings_parse(a, recorded, &record));
+	return defaults_layer(a, s->config, &record);
 }
 
 static void apply_stored(struct master_settings *s, struct store_kv *stored,
@@ -100,12 +102,13 @@ static void apply_stored(struct master_settings *s, struct store_kv *stored,
 	scoped_arena a = { 0 };
 	const struct value last = login_copy(&s->login, LOGIN_REPORT, &a);
 	const struct value *failed = value_get(&last, "problems");
+	const int64_t defaults_revision = recorded != NULL ? recorded->mod_revision : 0;
 	struct value report = value_object(), settings, defaults;
 
 	if (stored == s->applied && value_empty(failed) && s->settled &&
-	    s->has_defaults == (recorded != NULL))
+	    s->defaults_revision == defaults_revision)
 		return;
-	s->has_defaults = recorded != NULL;
+	s->defaults_revision = defaults_revision;
 	settings = read_settings(&a, stored);
 	defaults = read_defaults(s, &a, recorded, settled);
 	value_set(&a, &report, "problems", apply_rows(s, &a, stored, failed));

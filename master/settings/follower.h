@@ -16,7 +16,7 @@ struct master_settings {
 	struct settings_authority authority;
 	struct store_kv *applied; /* NULL: nothing is set. */
 	/* Private. */
-	bool has_defaults;
+	int64_t defaults_revision;
 	struct store *store;
 	const struct config *config;
 	struct audit_log *audit;

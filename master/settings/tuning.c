@@ -3,18 +3,11 @@
 #include "master/settings/tuning.h"
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/tripod/ingress_class.h"
 #include "api/server/session/session_table.h"
 #include "daemon/config/layers.h"
-#include "master/backup/place.h"
-#include "master/backup/settings.h"
 #include "master/control/control.h"
 #include "api/server/settings/table.h"
 #include "store/tuning.h"
-
-#define SYSTEM_OBJECT(kind, name)                                                                  \
-	"{\"apiVersion\":\"v1\",\"kind\":\"" kind "\","                                            \
-	"\"metadata\":{\"namespace\":\"kube-system\",\"name\":\"" name "\"}}"
 
 /* One for each change of a key. All are kept, since other threads read them without a lock. */
 struct generation {
@@ -26,64 +19,12 @@ struct generation {
 	struct loop_post post;
 };
 
-/* A fixed key records the choice of the file, so that a master whose file lacks it cannot undo that. */
-struct value master_tuning_new_defaults(struct arena *a, const struct config *file)
-{
-	struct value defaults = value_object();
-
-	for (EACH_CONFIG_KEY(k)) {
-		const struct value *chosen =
-			k->scope == SCOPE_FIXED ? value_get(&file->values, k->name) : NULL;
-
-		if (k->fresh != NULL && !file->store_only)
-			value_set(a, &defaults, k->name,
-				  chosen != NULL ? *chosen : config_key_default(k, true));
-	}
-	return defaults;
-}
-
-/* They are left of a lost store. Backups of the empty cluster would make them expire. */
-static bool has_earlier_backups(struct arena *a, const char *dir)
-{
-	const struct backup_place place = { .dir = arena_printf(a, "%s/" BACKUP_DIRECTORY, dir) };
-	struct catalog found = { 0 };
-	size_t count;
-
-	err_free(backup_place_list(&place, "", &found));
-	count = found.file_count;
-	catalog_deinit(&found);
-	return count > 0;
-}
-
-struct err *master_tuning_new_objects(struct arena *a, const struct config *file, struct value *ret)
-{
-	static const char ingress_class[] =
-		"{\"apiVersion\":\"networking.k8s.io/v1\",\"kind\":\"IngressClass\","
-		"\"metadata\":{\"name\":\"" INGRESS_CLASS "\",\"generation\":1,"
-		"\"annotations\":{\"ingressclass.kubernetes.io/is-default-class\":\"true\","
-		"\"" INGRESS_DETECT_HTTPS "\":\"true\"}},"
-		"\"spec\":{\"controller\":\"" INGRESS_CONTROLLER "\"}}";
-	struct backup_settings backups;
-	struct value secret;
-
-	*ret = value_list();
-	value_append(a, ret, value_str(ingress_class));
-	if (!file->initial_backups || has_earlier_backups(a, file->dir))
-		return NULL;
-	TRY(json_parse(a, BYTES_STR(SYSTEM_OBJECT("Secret", BACKUP_SECRET)), &secret));
-	TRY(backup_settings_begin(file->pki, &backups));
-	TRY(backup_settings_seal(a, file->pki, &backups, &secret));
-	value_append(a, ret, value_str(arena_json_text(a, &secret)));
-	value_append(a, ret, value_str(SYSTEM_OBJECT("ConfigMap", BACKUP_REMINDER)));
-	return NULL;
-}
-
-/* In a new cluster, an agent whose file lacks a key of the masters gets their value. */
+/* An agent whose file lacks a key of the masters gets their value. */
 static const char *describe_for_agents(struct arena *a, const struct value *settings,
-				       const struct value *of_master, bool is_new)
+				       const struct value *of_master)
 {
-	struct value layers = value_object(), defaults = config_select(a, is_new ? of_master : NULL,
-								       CONFIG_AGENT, SCOPE_FIXED);
+	struct value layers = value_object(),
+		     defaults = config_select(a, of_master, CONFIG_AGENT, SCOPE_FIXED);
 
 	if (!value_is(value_get(&defaults, "podNetwork"), "wireguard"))
 		value_remove(&defaults, "podCIDR"); /* It would only cost a restart. */
@@ -141,17 +82,18 @@ static void use_generation(struct master_tuning *t, const struct value *values,
 void master_tuning_update(struct master_tuning *t, struct arena *a, const struct value *settings,
 			  const struct value *defaults, bool settled, struct value *report)
 {
-	struct value layers = value_object(), values, in_effect;
+	struct value layers = value_object(), values, running, in_effect;
 	const char *for_agents;
 
 	value_set(a, &layers, "settings", config_select(a, settings, CONFIG_MASTER, SCOPE_RESTART));
 	value_set(a, &layers, "defaults", config_select(a, defaults, CONFIG_MASTER, SCOPE_FIXED));
 	values = config_layers_merge(a, &t->file->values, &layers,
 				     value_need_object(a, report, "problems"));
-	for_agents = describe_for_agents(a, settings, &values, !value_empty(defaults));
-	in_effect = t->started != NULL
-			    ? config_apply_scope(a, &t->started->values, &values, SCOPE_LIVE)
-			    : values;
+	for_agents = describe_for_agents(a, settings, &values);
+	running = value_copy_shallow(a, t->started != NULL ? &t->started->values : &values);
+	/* The only fixed key that changes while a master runs: the migration turns it on. */
+	value_take(a, &running, &values, "encryptSecrets");
+	in_effect = config_apply_scope(a, &running, &values, SCOPE_LIVE);
 	if (t->current == NULL || !value_equal(a, &in_effect, &t->current->values) ||
 	    strcmp(for_agents, t->generations->for_agents) != 0 || (settled && t->started == NULL))
 		use_generation(t, &in_effect, for_agents, settled);
@@ -160,8 +102,7 @@ void master_tuning_update(struct master_tuning *t, struct arena *a, const struct
 	value_set(a, report, "keys", config_select(a, &values, CONFIG_MASTER, SCOPE_ALIKE));
 	value_set(a, report, "file",
 		  config_select(a, &t->file->values, CONFIG_MASTER, SCOPE_ALIKE));
-	value_set_str(a, report, "pending",
-		      config_list_pending(a, &(t->started ?: t->current)->values, &values));
+	value_set_str(a, report, "pending", config_list_pending(a, &running, &values));
 }
 
 void master_tuning_deinit(struct master_tuning *t)

@@ -19,14 +19,9 @@ struct master_tuning {
 	struct generation *generations;
 };
 
-/* What a cluster records that this master creates. */
-struct value master_tuning_new_defaults(struct arena *a, const struct config *file);
-/* The objects that a new cluster begins with, as lines of JSON. Reads files of `pki`. */
-struct err *master_tuning_new_objects(struct arena *a, const struct config *file,
-				      struct value *ret) MUST_CHECK;
 /*
- * The first call comes before the store's loop runs. `defaults` is empty in a cluster of an earlier
- * release. `settled`: the arguments are those of a store that has caught up. Adds to the report.
+ * The first call comes before the store's loop runs. `defaults` is from defaults_layer.
+ * `settled`: the arguments are those of a store that has caught up. Adds to the report.
  */
 void master_tuning_update(struct master_tuning *t, struct arena *a, const struct value *settings,
 			  const struct value *defaults, bool settled, struct value *report);

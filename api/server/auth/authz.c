@@ -13,8 +13,8 @@
 #include "api/server/state/refusal_report.h"
 
 /*
- * Masters of the previous release need the binding of the role tripod:node-network to agents. It
- * allows to read whole pods, so it is not used here.
+ * A store can have a binding of the role tripod:node-network to agents, until the migration of
+ * master/settings/migration.h deletes it. It allows to read whole pods, so it must not count.
  */
 static struct user without_group(struct arena *a, const struct user *u, const char *group)
 {

@@ -46,14 +46,14 @@ struct bootstrap {
 };
 
 /* What the stored object (NULL: none) must become; empty: it is up to date. */
-static struct bytes encode_change(struct bootstrap *b, struct arena *a,
+static struct bytes encode_change(int64_t now_ms, struct arena *a,
 				  const struct bootstrap_object *wanted, const struct value *stored)
 {
 	scoped_buf out = { 0 };
 	struct value next;
 
-	if (!bootstrap_reconcile(a, wanted, stored, arena_uuid(a),
-				 arena_time_text(a, loop_wall_ms(b->loop)), &next))
+	if (!bootstrap_reconcile(a, wanted, stored, arena_uuid(a), arena_time_text(a, now_ms),
+				 &next))
 		return BYTES(NULL, 0);
 	codec_storage_write(wanted->type, NULL, &next, &out);
 	return BYTES(arena_dup(a, out.data, out.len), out.len);
@@ -89,7 +89,8 @@ static Tripod__Log__Txn *make_change(struct bootstrap *b, struct arena *a, size_
 			return NULL;
 		}
 	}
-	out = encode_change(b, &scratch, &wanted, revision == 0 ? NULL : &stored);
+	out = encode_change(loop_wall_ms(b->loop), &scratch, &wanted,
+			    revision == 0 ? NULL : &stored);
 	if (out.len == 0)
 		return NULL;
 	wanted.key = arena_strdup(a, wanted.key);
@@ -103,6 +104,17 @@ static Tripod__Log__Txn *make_change(struct bootstrap *b, struct arena *a, size_
 	commit_put(a, commit, wanted.key, out);
 	*bytes += out.len + 2 * strlen(wanted.key) + 64;
 	return &commit->txn;
+}
+
+void bootstrap_create_objects(struct arena *a, struct commit *commit, const struct value *lines,
+			      int64_t now_ms)
+{
+	VALUE_FOR(line, lines) {
+		struct bootstrap_object wanted;
+
+		bootstrap_object_parse(a, value_bytes(line), &wanted);
+		commit_put(a, commit, wanted.key, encode_change(now_ms, a, &wanted, NULL));
+	}
 }
 
 /* NULL: the cluster is not new. */
@@ -119,12 +131,7 @@ static Tripod__Log__Txn *record_defaults(struct bootstrap *b, struct arena *a)
 	commit_init(commit);
 	commit_expect_absent(a, commit, first_object);
 	commit_put(a, commit, CLUSTER_DEFAULTS_KEY, BYTES_STR(b->defaults));
-	VALUE_FOR(line, &b->default_objects) {
-		struct bootstrap_object wanted;
-
-		bootstrap_object_parse(a, value_bytes(line), &wanted);
-		commit_put(a, commit, wanted.key, encode_change(b, a, &wanted, NULL));
-	}
+	bootstrap_create_objects(a, commit, &b->default_objects, loop_wall_ms(b->loop));
 	return &commit->txn;
 }
 

@@ -37,6 +37,10 @@ bool bootstrap_reconcile(struct arena *a, const struct bootstrap_object *wanted,
 			 const struct value *stored, const char *uid, const char *now,
 			 struct value *ret);
 
+/* Adds the creation of objects, which are lines of JSON, to a transaction. */
+struct commit;
+void bootstrap_create_objects(struct arena *a, struct commit *commit, const struct value *lines,
+			      int64_t now_ms);
 /* Submits independent transactions in the server's own name. `w` has its loop and callback. */
 void bootstrap_submit(struct store *store, struct store_write *w, Tripod__Log__Txn **txns,
 		      size_t count, uint64_t term);
@@ -53,7 +57,7 @@ struct bootstrap;
 struct bootstrap *api_bootstrap_start(struct loop *loop, struct store *store,
 				      void (*done)(void *data), void *data);
 /* If this member writes the first objects of the cluster, CLUSTER_DEFAULTS_KEY gets this text in the same
- * command, and `objects`, a list of lines, are created. They are never created later, so users may delete
+ * command, and `objects`, a list of lines, are created. They are not created again, so users may delete
  * them. Borrows both. Before the loop runs. */
 void api_bootstrap_set_defaults(struct bootstrap *b, const char *json, struct value objects);
 /* Are all objects there? The loop's thread. */

@@ -11,7 +11,7 @@
 #include "api/machinery/value.h"
 
 #define CLUSTER_SETTINGS_KEY KEYS_ROOT "tripod-settings"
-/* The defaults that the cluster was created with. Clusters of earlier releases lack it. */
+/* See master/settings/defaults.h. The oldest stores lack it until their migration. */
 #define CLUSTER_DEFAULTS_KEY CLUSTER_SETTINGS_KEY "-defaults"
 /*
  * For system:masters. GET: {revision, settings, inSecret, members, agents, report}. `inSecret` lists

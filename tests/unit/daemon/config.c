@@ -513,8 +513,6 @@ TEST(config, former_names_and_units_mean_the_same)
 		&a, &keys,
 		parse_yaml(&a, "{revisionRetention: forever, historyRetention: 90m, historyBytes: "
 			       "2000000, nodeGrace: 1500ms, eventTTL: 1m, electionMs: 1s}")));
-	keys = config_in_former_terms(&a, &keys);
-	CHECK(value_equal(&a, &keys, former));
 	CHECK(chdir(test_dir()) == 0);
 	check_errors(MASTER_YAML "nodeGrace: 5000\nhistoryRetention: forever\nmaxPods: 1\n",
 		     "conf: nodeGrace: must be a duration from 1s to 1h\n"
@@ -526,22 +524,16 @@ TEST(config, former_names_and_units_mean_the_same)
 TEST(config, defaults_of_the_cluster_are_valid_and_canonical)
 {
 	scoped_arena a = { 0 };
+	struct value defaults = value_object(), checked;
 
-	for (int fresh = 0; fresh < 2; fresh++) {
-		struct value defaults = value_object(), checked;
-
-		for (EACH_CONFIG_KEY(k)) {
-			CHECK(k->help != NULL && (k->scope == SCOPE_FIXED) == (k->reason != NULL));
-			/* Agents get the defaults of a new cluster from the masters' values. */
-			CHECK(k->fresh == NULL || config_key_offset(k, CONFIG_MASTER) != 0);
-			if (k->scope >= SCOPE_FIXED &&
-			    config_key_default(k, fresh).type != VALUE_NULL)
-				value_set(&a, &defaults, k->name, config_key_default(k, fresh));
-		}
-		checked = value_copy(&a, &defaults);
-		CHECK_OK(config_settings_check(&a, &checked));
-		CHECK(value_equal(&a, &checked, &defaults));
+	for (EACH_CONFIG_KEY(k)) {
+		CHECK(k->help != NULL && (k->scope == SCOPE_FIXED) == (k->reason != NULL));
+		if (k->scope >= SCOPE_FIXED && config_key_default(k).type != VALUE_NULL)
+			value_set(&a, &defaults, k->name, config_key_default(k));
 	}
+	checked = value_copy(&a, &defaults);
+	CHECK_OK(config_settings_check(&a, &checked));
+	CHECK(value_equal(&a, &checked, &defaults));
 }
 
 /* The API server cannot use the table of keys, which belongs to a higher layer. */
@@ -591,15 +583,16 @@ TEST(config, a_setting_precedes_the_file_which_precedes_defaults)
 	config_agent_deinit(&c);
 }
 
-TEST(config, an_existing_cluster_resolves_node_names_only_on_request)
+TEST(config, a_retired_switch_is_on_unless_it_was_turned_off)
 {
 	static const struct {
 		const char *layers;
 		bool want;
 	} table[] = {
-		{ "{}", false },
-		{ "{defaults: {dnsCacheSeconds: 30}}", false },
+		{ "{}", true },
+		{ "{defaults: {dnsCacheSeconds: 30}}", true },
 		{ "{settings: {dnsNodeNames: true}}", true },
+		{ "{settings: {dnsNodeNames: false}}", false },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {

@@ -107,7 +107,7 @@ def write_agent():
     write("agent.json", {
         "name": AGENT, "address": ADDRESS, "masters": [f"{ADDRESS}:6443"], "pki": f"{DIR}/{AGENT}",
         "dir": f"{DIR}/agent", "images": f"{DIR}/images", "kubeletDir": f"{DIR}/agent-plugins",
-        "replicatedStorage": "none", "fencingWatchdog": "none", "gracefulShutdown": False, "evictionHard": EVICTION,
+        "replicatedStorage": "none", "fencingWatchdog": "none", "shutdownGracePeriod": "0s", "evictionHard": EVICTION,
     })
 
 
