@@ -108,6 +108,8 @@ struct err *run_certs(struct call *call)
 			ASSERT(r.ca + 1 < KEYS_CAS);
 		TRY(rotation_replace_ca(&r));
 		printf("the cluster has a new CA '%s'\n", keys_ca_names[r.ca].name);
+		if (r.ca == KEYS_API_CA)
+			puts("all tokens for 'tripod join' are revoked");
 	} else if (strcmp(verb, "rotate-service-account-key") == 0) {
 		TRY(rotation_replace_sa(&r));
 		puts("tokens are signed with a new key; earlier ones stay valid until they expire");

@@ -26,6 +26,7 @@
 
 #define SECRETS     "/api/v1/namespaces/kube-system/secrets"
 #define SECRET_TYPE "tripod.io/cluster-keys"
+#define JOIN_TOKENS SECRETS "?fieldSelector=type%3Dbootstrap.kubernetes.io%2Ftoken"
 #define POLL_MS     500
 #define FOLLOW_MS   (90 * 1000) /* Nodes learn of new keys from answers to heartbeats. */
 #define SA_KEYS_MAX 8
@@ -224,6 +225,17 @@ static struct err *switch_ca(struct rotation *r)
 	return write_keys(r);
 }
 
+/* The hash of the CA in a token is public and only checked by the client, so it ends no token. */
+static struct err *revoke_join_tokens(struct rotation *r)
+{
+	struct value answer;
+
+	if (r->ca != KEYS_API_CA)
+		return NULL;
+	return err_wrap(request_api(&r->api, "DELETE", JOIN_TOKENS, NULL, r->a, &answer),
+			"cannot revoke the tokens of 'tripod token list'");
+}
+
 static struct err *drop_ca(struct rotation *r)
 {
 	const char *users;
@@ -242,9 +254,12 @@ static struct err *drop_ca(struct rotation *r)
 			       "the old CA stays trusted, since it is still in use:\n"
 			       "%sRepeat this command later, or drop it with --force",
 			       users);
+	TRY(revoke_join_tokens(
+		r)); /* A repeated command would not come back here after the write. */
 	cluster_keys_drop_ca(r->a, &r->keys, r->ca);
 	TRY(write_keys(r));
-	return wait_followed(r, false);
+	TRY(wait_followed(r, false));
+	return revoke_join_tokens(r); /* Until now, the old CA's users could create tokens. */
 }
 
 struct err *rotation_replace_ca(struct rotation *r)
