@@ -8,6 +8,7 @@
  */
 #include <stdio.h>
 
+#include "api/machinery/metadata.h"
 #include "api/server/orders/service.h"
 #include "cli/client/state_client.h"
 #include "cli/grammar/confirm.h"
@@ -17,8 +18,9 @@
 #include "daemon/client/terminal.h"
 #include "master/machines/machines.h"
 
-#define ELECTION_MS 10000
-#define POLL_MS     250
+#define ELECTION_MS  10000
+#define POLL_MS      250
+#define MASTER_LABEL "node-role.kubernetes.io/control-plane"
 
 static struct err *send_request(struct state_client *c, const Tripod__V1__MachinesRequest *r,
 				struct arena *a, Tripod__V1__MachineList **ret)
@@ -110,15 +112,18 @@ struct err *run_machines_list(struct call *call)
 
 /* ---- remove ---- */
 
-static struct err *delete_node(struct state_client *c, struct arena *a, const char *node)
+/* *ret is null if there is no such Node. */
+static struct err *request_node(struct state_client *c, struct arena *a, const char *method,
+				const char *node, struct value *ret)
 {
 	struct ready_masters ready;
-	struct value answer;
 	struct err *e;
 
 	TRY(query_ready(&c->masters, NULL, &ready));
-	e = request_api(&ready.targets[0], "DELETE", arena_printf(a, "/api/v1/nodes/%s", node),
-			NULL, a, &answer);
+	e = request_api(&ready.targets[0], method, arena_printf(a, "/api/v1/nodes/%s", node), NULL,
+			a, ret);
+	if (e != NULL)
+		*ret = value_null();
 	if (e != NULL && e->code != ERR_NOT_FOUND)
 		return e;
 	err_free(e);
@@ -145,30 +150,41 @@ static struct err *wait_removed(struct state_client *c, const struct call *call)
 		       r.name);
 }
 
-static void print_keys(const Tripod__V1__Machine *m)
+static void print_keys_of_master(void)
+{
+	puts("  tripod certs rotate-ca --ca peer\n"
+	     "  tripod certs rotate-ca\n"
+	     "  tripod certs rotate-ca --ca etcd\n"
+	     "  tripod certs rotate-ca --ca front-proxy\n"
+	     "  tripod certs rotate-service-account-key\n"
+	     "  tripod certs drop-service-account-keys --force\n"
+	     "  tripod encryption rotate\n"
+	     "  tripod backup configure --new-key\n"
+	     "Until then, that disk gives full control of the cluster. Also change all Secrets,\n"
+	     "tokens, and the credentials for backups.");
+}
+
+/* After a recovery or a restore, only the label of its Node tells that a machine was a master. */
+static void print_keys(const Tripod__V1__Machine *m, const struct value *node)
 {
 	puts("\nIf somebody else may get its disk, rotate the keys that it had, on a master:");
-	if (m->member[0] != '\0')
-		puts("  tripod certs rotate-ca --ca peer");
-	if (!m->witness || m->node[0] != '\0')
-		puts("  tripod certs rotate-ca");
-	if (m->member[0] == '\0') {
-		puts("Also change the Secrets of its pods, Ingresses and Gateways, and the "
-		     "passwords of registries.");
+	if ((m->member[0] != '\0' && !m->witness) || metadata_label(node, MASTER_LABEL) != NULL) {
+		print_keys_of_master();
 	} else if (m->witness) {
+		puts("  tripod certs rotate-ca --ca peer");
+		if (m->node[0] != '\0')
+			puts("  tripod certs rotate-ca");
 		puts("Until then, that disk allows changes of the cluster. Also change Secrets, "
-		     "unless\n"
-		     "they are encrypted at rest.");
+		     "unless\nthey are encrypted at rest.");
 	} else {
-		puts("  tripod certs rotate-ca --ca etcd\n"
-		     "  tripod certs rotate-ca --ca front-proxy\n"
-		     "  tripod certs rotate-service-account-key\n"
-		     "  tripod certs drop-service-account-keys --force\n"
-		     "  tripod encryption rotate\n"
-		     "  tripod backup configure --new-key\n"
-		     "Until then, that disk gives full control of the cluster. Also change all "
-		     "Secrets,\n"
-		     "tokens, and the credentials for backups.");
+		puts("  tripod certs rotate-ca\n"
+		     "Also change the Secrets of its pods, Ingresses and Gateways, and the "
+		     "passwords of registries.");
+		if (node->type == VALUE_NULL) {
+			puts("\nIts Node was deleted before. If the machine has ever been a "
+			     "master:");
+			print_keys_of_master();
+		}
 	}
 }
 
@@ -188,6 +204,7 @@ struct err *run_machines_remove(struct call *call)
 	Tripod__V1__MachineList *found;
 	const Tripod__V1__Machine *m;
 	scoped_client c = { 0 };
+	struct value node = value_null(), answer;
 	const char *subject;
 
 	r.verb = MACHINES_VERB(REMOVE);
@@ -209,15 +226,17 @@ struct err *run_machines_remove(struct call *call)
 		call,
 		arena_printf(a, "this removes %s, which must be switched off and not just cut off",
 			     subject)));
+	if (m->node[0] != '\0')
+		TRY(request_node(&c, a, "GET", m->node, &node));
 	r.dry_run = false;
 	TRY(send_request(&c, &r, a, &found));
 	if (m->node[0] != '\0')
-		TRY(err_wrap(delete_node(&c, a, m->node),
+		TRY(err_wrap(request_node(&c, a, "DELETE", m->node, &answer),
 			     "cannot delete the Node; repeat the command"));
 	TRY(wait_removed(&c, call));
 	printf("%s is removed, and is refused if it returns\n", subject);
 	print_remaining(&c, a);
-	print_keys(m);
+	print_keys(m, &node);
 	return NULL;
 }
 
