@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "cli/client/find.h"
-#include "cli/client/rights.h"
 #include "workers/image/jobs.h"
 #include "agent/edge/standby_main.h"
 #include "agent/runtime/image/image_builtin.h"
@@ -28,7 +27,6 @@
 #include "cli/grammar/grammar.h"
 #include "workers/acme/worker.h"
 #include "workers/helm/job.h"
-#include "cli/lab_directory/cluster.h"
 #include "workers/order/worker.h"
 #include "daemon/client/terminal.h"
 #include "workers/volume_task/task.h"
@@ -56,83 +54,6 @@ static int print_help(const struct command *c, bool is_wanted)
 	return is_wanted ? 0 : 2;
 }
 
-/* A script is never asked. It gets a warning if its argument resembles a verb. */
-static struct err *confirm_guess(const struct line *l, const struct call *call)
-{
-	if (terminal_is_interactive() && (l->word_count > 0 || isatty(STDOUT_FILENO)))
-		return terminal_confirm(l->question);
-	/* No script relies on this, since earlier releases did not read kubeconfigs. */
-	if (command_option(call->command, "context") != NULL && masters_is_kubeconfig(call_text(call, "cluster") ?: masters_default(call->a) ?: ""))
-		return err_new(ERR_BAD_REQUEST, "%s; with a kubeconfig, write the command in full",
-			       l->question);
-	if (l->word_count > 0 && line_resembles_verb(l->words[0]))
-		progress("warning: %s", l->question);
-	return NULL;
-}
-
-/* Earlier releases read no kubeconfig, so with one `backup status` has never meant a file. */
-static void prefer_verb(struct line *l)
-{
-	const struct command *c = command_find(arena_printf(l->a, "%s %s", l->noun, l->words[0]));
-	const struct line_option *cluster = line_option(l, "cluster");
-	const char *path = cluster != NULL ? cluster->value : masters_default(l->a);
-
-	if (c == NULL || c->arguments[0] != '\0' || path == NULL || !masters_is_kubeconfig(path))
-		return;
-	l->verb = NULL;
-	l->question = NULL;
-}
-
-static bool line_names_cluster(const struct line *l, const struct command *c)
-{
-	for (size_t i = 0; i < l->option_count; i++) {
-		const struct command_option *o =
-			l->options[i].name != NULL ? line_option_of(c, &l->options[i]) : NULL;
-
-		if (o != NULL && words_have("cluster context", o->name))
-			return true;
-	}
-	return false;
-}
-
-static bool changes_volumes(const struct call *call)
-{
-	return strstr(call->command->arguments, "CLAIM") != NULL && !call_only_reads(call);
-}
-
-/* Commands for objects of any kind confirm the namespace when they know that the kind has one. */
-static bool changes_claim(const struct call *call)
-{
-	return changes_volumes(call) && call->arguments[0] != NULL;
-}
-
-/*
- * Earlier releases ignore the context's namespace, and a line that has worked keeps its meaning. None
- * has worked with --kubeconfig, or for a user without rights in the namespace `default`.
- */
-static struct err *adopt_context_namespace(struct line *l, struct call *call)
-{
-	const struct line_option *cluster = line_option(l, "cluster");
-	const bool is_new = cluster != NULL && strcmp(cluster->typed, "--kubeconfig") == 0;
-	/* As in `kubectl delete --all`, all claims are only those of one namespace. */
-	const bool is_narrowed = is_new && changes_volumes(call) && !changes_claim(call);
-	const bool uses_default = call_has(call, "namespace") || changes_claim(call) || is_narrowed;
-	const char *ns;
-
-	if (call_is_given(call, "namespace") || call_has(call, "all-namespaces") ||
-	    !(uses_default || call->command->run == run_volumes_list))
-		return NULL;
-	ns = masters_context_namespace(call);
-	if (ns[0] == '\0' || !((is_new && uses_default) || rights_exclude_default(call)))
-		return NULL;
-	if (is_narrowed)
-		progress("this is only for the context's namespace %s; '--cluster' in place of "
-			 "'--kubeconfig' means all",
-			 terminal_printable(call->a, ns));
-	line_add_option(l, "--namespace", "namespace", ns);
-	return call_bind(l, call->command, system_wall_ms(), call);
-}
-
 static struct err *check_installation(const struct line *l, const struct command *c)
 {
 	if (!release_is_client() || !command_needs_installation(c, l->word_count > 0))
@@ -143,13 +64,27 @@ static struct err *check_installation(const struct line *l, const struct command
 		       command_needs_installation(c, true) ? "" : "name a file, or ");
 }
 
+static void adopt_context_namespace(struct call *call)
+{
+	const struct command_option *o = command_option(call->command, "namespace");
+	const char *ns;
+
+	if (o == NULL || !o->of_context || call_is_given(call, "namespace") ||
+	    call_has(call, "all-namespaces"))
+		return;
+	ns = masters_context_namespace(call);
+	if (ns[0] == '\0')
+		return;
+	/* Without a namespace, these would cover all. */
+	if (call_has(call, "all") || call_has(call, "lost"))
+		progress(
+			"this is only for the context's namespace %s; '--all-namespaces' means all",
+			terminal_printable(call->a, ns));
+	call_set_preset(call, "namespace", ns);
+}
+
 static struct err *run_line(struct line *l, struct call *call)
 {
-	bool names_cluster;
-
-	TRY(aliases_apply(l));
-	if (l->question != NULL && l->word_count == 1)
-		prefer_verb(l);
 	TRY(line_command(l, &call->command));
 	if (l->wants_help || call->command->run == NULL) {
 		call->status = print_help(call->command, l->wants_help);
@@ -158,20 +93,8 @@ static struct err *run_line(struct line *l, struct call *call)
 	release_init();
 	TRY(check_installation(l, call->command));
 	TRY(open_standard_streams());
-	names_cluster = line_names_cluster(l, call->command);
-	if (l->prefers_lab && masters_has_two_defaults()) {
-		progress("using the test cluster; '--cluster /etc/tripod' names the cluster of "
-			 "this master");
-		line_add_option(l, "--cluster", "cluster", CLUSTER_DIR_DEFAULT);
-	}
 	TRY(call_bind(l, call->command, system_wall_ms(), call));
-	if (l->question != NULL)
-		TRY(confirm_guess(l, call));
-	if (!names_cluster)
-		TRY(masters_confirm_default(call));
-	TRY(adopt_context_namespace(l, call));
-	if (changes_claim(call))
-		TRY(masters_confirm_namespace(call, "default"));
+	adopt_context_namespace(call);
 	TRY(confirm_before_run(call));
 	return call->command->run(call);
 }

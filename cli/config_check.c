@@ -80,14 +80,6 @@ static void check_named(struct err **all, const char *file, const char *key, con
 		*all = config_errors_add(*all, err_wrap(check(path), "%s: %s", file, key));
 }
 
-/* A file that cannot be read here may be on the machine of the daemon. */
-static void check_needed(struct err **errors, struct err **missing, const char *file,
-			 const char *key, const char *path, struct err *(*check)(const char *path))
-{
-	check_named(path != NULL && access(path, R_OK) == 0 ? errors : missing, file, key, path,
-		    check);
-}
-
 /* The keys may be made after the configuration, so their absence is only a warning. */
 static struct err *check_master_files(const char *file, struct config_findings *found)
 {
@@ -96,13 +88,13 @@ static struct err *check_master_files(const char *file, struct config_findings *
 
 	TRY(config_load(file, &c));
 	check_named(&found->doubtful, file, "pki", c.pki, check_exists);
-	check_needed(&all, &found->lost, file, "tokenFile", c.token_file, check_tokens);
-	check_needed(&all, &found->lost, file, "auditPolicyFile", c.audit.policy, check_policy);
-	check_needed(&all, &found->lost, file, "auditWebhookConfigFile", c.audit.webhook.kubeconfig,
-		     check_webhook);
-	check_needed(&all, &found->lost, file, "cloud.machines", c.cloud.machines, check_exists);
-	check_needed(&all, &found->lost, file, "cloud.tokenFile", c.cloud.token_file, check_exists);
-	check_needed(&all, &found->lost, file, "cloud.caFile", c.cloud.ca_file, check_certificates);
+	check_named(&all, file, "tokenFile", c.token_file, check_tokens);
+	check_named(&all, file, "auditPolicyFile", c.audit.policy, check_policy);
+	check_named(&all, file, "auditWebhookConfigFile", c.audit.webhook.kubeconfig,
+		    check_webhook);
+	check_named(&all, file, "cloud.machines", c.cloud.machines, check_exists);
+	check_named(&all, file, "cloud.tokenFile", c.cloud.token_file, check_exists);
+	check_named(&all, file, "cloud.caFile", c.cloud.ca_file, check_certificates);
 	config_deinit(&c);
 	return all;
 }
@@ -121,16 +113,14 @@ static struct err *check_agent_files(const char *file, struct config_findings *f
 	check_named(&found->doubtful, file, "imageCredentialProviderConfig",
 		    value_get_cstr(&c.arena, &c.values, "imageCredentialProviderConfig"),
 		    check_exists);
-	check_needed(&all, &found->lost, file, "resolvConf", c.resolv_conf, check_exists);
-	check_needed(&all, &found->lost, file, "localPath", c.local_path, check_exists);
+	check_named(&all, file, "resolvConf", c.resolv_conf, check_exists);
+	check_named(&all, file, "localPath", c.local_path, check_exists);
 	if (strchr(c.runtime, '/') != NULL && cri_socket_of(c.runtime) == NULL)
-		check_needed(&all, &found->lost, file, "runtime", c.runtime, check_exists);
+		check_named(&all, file, "runtime", c.runtime, check_exists);
 	for (size_t i = 0; i < c.registry_count; i++)
-		check_needed(&all, &found->lost, file,
-			     arena_printf(&c.arena, "registries[%zu].caFile", i),
-			     c.registries[i].ca_file, check_certificates);
-	check_needed(&all, &found->lost, file, "registriesFile", c.registries_file,
-		     check_registries);
+		check_named(&all, file, arena_printf(&c.arena, "registries[%zu].caFile", i),
+			    c.registries[i].ca_file, check_certificates);
+	check_named(&all, file, "registriesFile", c.registries_file, check_registries);
 	all = config_errors_add(
 		all, err_wrap(settings_check_file(c.credential_providers, settings_check_providers,
 						  c.credential_programs),
@@ -142,7 +132,7 @@ static struct err *check_agent_files(const char *file, struct config_findings *f
 /* ---- the command ---- */
 
 /* Prints the findings; false: there is an error. */
-static bool check_file(const char *file, bool strict)
+static bool check_file(const char *file)
 {
 	struct config_findings found = config_file_review(file);
 	bool master, valid;
@@ -151,10 +141,7 @@ static bool check_file(const char *file, bool strict)
 
 	if (e == NULL)
 		e = (master ? check_master_files : check_agent_files)(file, &found);
-	if (strict)
-		e = config_errors_add(e, found.lost);
-	else
-		found.doubtful = config_errors_add(found.lost, found.doubtful);
+	e = config_errors_add(e, found.lost);
 	valid = e == NULL;
 	for (char *line = found.doubtful == NULL ? NULL
 						 : strtok_r(found.doubtful->message, "\n", &rest);
@@ -169,7 +156,7 @@ static bool check_file(const char *file, bool strict)
 	return valid;
 }
 
-static bool check_document_or_file(const char *file, bool strict)
+static bool check_document_or_file(const char *file)
 {
 	scoped_err struct err *e = NULL;
 	scoped_arena a = { 0 };
@@ -177,11 +164,11 @@ static bool check_document_or_file(const char *file, bool strict)
 	struct stat st;
 
 	if (stat(file, &st) != 0 || !S_ISREG(st.st_mode)) /* A pipe can be read only once. */
-		return check_file(file, strict);
+		return check_file(file);
 	e = file_read(file, TYPED_BYTES_MAX, &text);
 	if (e != NULL || !settings_is_document(&a, buf_bytes(&text))) {
 		settings_warn_of_octal(&a, file, buf_bytes(&text));
-		return check_file(file, strict);
+		return check_file(file);
 	}
 	e = settings_check_document(&a, file);
 	if (e != NULL)
@@ -196,7 +183,7 @@ static bool check_document_or_file(const char *file, bool strict)
 struct err *run_config_check(struct call *call)
 {
 	for (char **file = call->arguments; *file != NULL; file++) {
-		if (!check_document_or_file(*file, call_has(call, "strict")))
+		if (!check_document_or_file(*file))
 			call->status = 2;
 	}
 	return NULL;

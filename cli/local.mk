@@ -70,8 +70,6 @@ cli_libcli_a_SOURCES = \
 	cli/doctor/space.c \
 	cli/doctor/space.h \
 	cli/doctor/doctor.c \
-	cli/grammar/aliases.c \
-	cli/grammar/aliases.tbl \
 	cli/grammar/call.c \
 	cli/grammar/call.h \
 	cli/grammar/commands.c \

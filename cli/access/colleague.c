@@ -12,19 +12,23 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/own_names.h"
+#include "api/server/admission/pod_security_checks.h"
 #include "base/cause/cause.h"
 #include "base/stable_hash.h"
+#include "cli/grammar/confirm.h"
 #include "daemon/client/terminal.h"
 
-#define NAMESPACES    "/api/v1/namespaces"
-#define USER_LABEL    "tripod.io/user"
-#define TEAM_LABEL    "tripod.io/created-for"
-#define ENFORCE_LABEL "pod-security.kubernetes.io/enforce"
-#define DEFAULT_ROLE  "edit"
-#define READABLE_MAX  40 /* Of a user's name in the value of a label, beside the hash. */
+#define NAMESPACES     "/api/v1/namespaces"
+#define USER_LABEL     "tripod.io/user"
+#define TEAM_LABEL     "tripod.io/created-for"
+#define ENFORCE_LABEL  "pod-security.kubernetes.io/enforce"
+#define DEFAULT_ROLE   "edit"
+#define BINDING_PREFIX "tripod-user-"
+#define READABLE_MAX   40 /* Of a user's name in the value of a label, beside the hash. */
 
 /* Also the value of a label. Only names with a hash have a dot, so two users never share one. */
 static const char *name_account(struct arena *a, const char *user)
@@ -82,30 +86,104 @@ static struct err *test_pod_security(const struct account *c, const char *ns, bo
 	return NULL;
 }
 
-/* A label would weaken the cluster's default `restricted`, and break pods of a namespace of others. */
-static struct err *prepare_namespace(const struct account *c, const char *ns)
+/* The first pod or template that the level baseline would refuse, as "KIND/NAME (why)"; or NULL. */
+static struct err *find_privileged(const struct account *c, const char *ns, const char **ret)
 {
-	struct value object = make_labeled(c->a, ns, TEAM_LABEL, c->name), stored;
+	static const struct {
+		const char *group, *resource, *template;
+	} kinds[] = {
+		{ "apis/apps", "deployments", "spec.template" },
+		{ "apis/apps", "statefulsets", "spec.template" },
+		{ "apis/apps", "daemonsets", "spec.template" },
+		{ "apis/batch", "cronjobs", "spec.jobTemplate.spec.template" },
+		{ "apis/batch", "jobs", "spec.template" },
+		{ "api", "replicationcontrollers", "spec.template" },
+		{ "api", "pods", NULL },
+	};
+
+	*ret = NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		scoped_arena a = { 0 };
+		struct value list;
+
+		TRY(request_api(c->api, "GET",
+				arena_printf(&a, "/%s/v1/namespaces/%s/%s", kinds[i].group, ns,
+					     kinds[i].resource),
+				NULL, &a, &list));
+		json_numbers(&list);
+		VALUE_FOR(item, value_get(&list, "items")) {
+			const struct value *pod = kinds[i].template != NULL
+							  ? value_path(item, kinds[i].template)
+							  : item;
+			struct pod_security_findings found = { &a };
+
+			pod_security_check(POD_SECURITY_BASELINE, -1, value_get(pod, "metadata"),
+					   value_get(pod, "spec"), &found);
+			if (found.reasons[0] == '\0')
+				continue;
+			*ret = arena_printf(c->a, "%s/%s (%s)", kinds[i].resource,
+					    metadata_name(&a, item), found.reasons);
+			return NULL;
+		}
+	}
+	return NULL;
+}
+
+/*
+ * *ret_danger: why members of the namespace can become root on a node, or NULL. A label is added
+ * only where none restricts, since it would weaken the cluster's default `restricted`, and only if
+ * all workloads can still start. A member can enter a privileged pod under any level.
+ */
+static struct err *restrict_namespace(const struct account *c, const struct value *stored,
+				      const char **ret_danger)
+{
+	const char *ns = metadata_name(c->a, stored), *workload;
 	bool is_enforced = false;
 
-	TRY(account_create_once(c, NAMESPACES, &object, &stored));
-	if (value_path(&stored, "metadata.deletionTimestamp") != NULL)
-		return err_new(ERR_PRECONDITION, "the namespace %s is being deleted", ns);
 	TRY(test_pod_security(c, ns, &is_enforced));
-	if (!is_enforced && metadata_label(&stored, TEAM_LABEL) != NULL &&
-	    metadata_label(&stored, ENFORCE_LABEL) == NULL) {
-		object = make_labeled(c->a, ns, ENFORCE_LABEL, "baseline");
-		TRY(request_api(c->api, "PATCH", arena_printf(c->a, NAMESPACES "/%s", ns), &object,
-				c->a, &stored));
+	TRY(find_privileged(c, ns, &workload));
+	if (!is_enforced && workload == NULL && metadata_label(stored, ENFORCE_LABEL) == NULL) {
+		struct value patch = make_labeled(c->a, ns, ENFORCE_LABEL, "baseline"), answer;
+
+		TRY(request_api(c->api, "PATCH", arena_printf(c->a, NAMESPACES "/%s", ns), &patch,
+				c->a, &answer));
 		progress("the namespace %s has got the Pod Security level baseline", ns);
 		TRY(test_pod_security(c, ns, &is_enforced));
 	}
-	if (!is_enforced)
-		progress("warning: Pod Security does not restrict the namespace %s, so its users "
-			 "can "
-			 "become root on a node: set its label " ENFORCE_LABEL,
-			 ns);
+	if (workload != NULL)
+		*ret_danger = arena_printf(c->a, "it has %s", terminal_printable(c->a, workload));
+	else
+		*ret_danger =
+			is_enforced
+				? NULL
+				: "Pod Security does not restrict it (see its label " ENFORCE_LABEL
+				  ")";
 	return NULL;
+}
+
+/* With the role view, nobody starts or enters a pod, so a namespace of others stays as it is. */
+static struct err *prepare_namespace(const struct call *call, const struct account *c,
+				     const struct colleague *who)
+{
+	const struct value object = make_labeled(c->a, who->ns, TEAM_LABEL, c->name);
+	const bool only_reads = strcmp(who->role, "view") == 0;
+	const char *danger;
+	struct value stored;
+
+	TRY(account_create_once(c, NAMESPACES, &object, &stored));
+	if (value_path(&stored, "metadata.deletionTimestamp") != NULL)
+		return err_new(ERR_PRECONDITION, "the namespace %s is being deleted", who->ns);
+	if (only_reads && metadata_label(&stored, TEAM_LABEL) == NULL)
+		return NULL;
+	TRY(restrict_namespace(c, &stored, &danger));
+	if (danger == NULL || only_reads)
+		return NULL;
+	return confirm_destruction(
+		call,
+		arena_printf(
+			c->a,
+			"with a role in the namespace %s, %s can become root on a node, because %s",
+			who->ns, who->user, danger));
 }
 
 static struct err *prepare_account(const struct account *c)
@@ -119,32 +197,49 @@ static struct err *prepare_account(const struct account *c)
 				   &account, &stored);
 }
 
-/* A renewal keeps the role. Another role needs a new binding, since roleRef is immutable. */
-static struct err *bind_role(const struct account *c, struct colleague *who)
+/* A renewal keeps the role. */
+static struct err *find_role(const struct account *c, struct colleague *who)
+{
+	const char *path =
+		arena_printf(c->a, ACCOUNT_RBAC "/namespaces/%s/rolebindings/" BINDING_PREFIX "%s",
+			     who->ns, c->name);
+	struct value stored;
+	struct err *e = request_api(c->api, "GET", path, NULL, c->a, &stored);
+
+	if (e != NULL && e->code != ERR_NOT_FOUND)
+		return e;
+	who->role =
+		e == NULL ? value_cstr(c->a, value_path(&stored, "roleRef.name")) : DEFAULT_ROLE;
+	err_free(e);
+	return NULL;
+}
+
+/* Another role needs a new binding, since roleRef is immutable. */
+static struct err *bind_role(const struct account *c, const struct colleague *who)
 {
 	struct arena *a = c->a;
 	const char *bindings = arena_printf(a, ACCOUNT_RBAC "/namespaces/%s/rolebindings", who->ns);
-	const char *name = arena_printf(a, "tripod-user-%s", c->name);
+	const char *name = arena_printf(a, BINDING_PREFIX "%s", c->name);
 	const char *path = arena_printf(a, "%s/%s", bindings, name);
 	struct value binding = make_labeled(a, name, USER_LABEL, c->name), stored;
 
-	account_fill_binding(c, who->role ?: DEFAULT_ROLE, &binding);
+	account_fill_binding(c, who->role, &binding);
 	value_append(a, value_need_list(a, &binding, "subjects"),
 		     OBJECT_OF(a, { "kind", value_str("User") }, { "name", value_str(who->user) }));
 	TRY(account_create_once(c, bindings, &binding, &stored));
 	if (!value_is(metadata_label(&stored, USER_LABEL), c->name))
 		return err_new(ERR_CONFLICT,
 			       "the RoleBinding %s exists, and is not from this command", name);
-	if (who->role == NULL || value_is(value_path(&stored, "roleRef.name"), who->role)) {
-		who->role = value_cstr(a, value_path(&stored, "roleRef.name"));
+	if (value_is(value_path(&stored, "roleRef.name"), who->role))
 		return NULL;
-	}
 	TRY(request_api(c->api, "DELETE", path, NULL, a, &stored));
 	return request_api(c->api, "POST", bindings, &binding, a, &stored);
 }
 
-struct err *colleague_admit(struct arena *a, const struct request_target *api, struct colleague *c)
+struct err *colleague_admit(const struct call *call, const struct request_target *api,
+			    struct colleague *c)
 {
+	struct arena *a = call->a;
 	const struct account account = { a, api, OWN_USERS_NAMESPACE, name_account(a, c->user) };
 
 	if (!format_ok(FORMAT_DNS1123_LABEL, BYTES_STR(c->ns)))
@@ -159,8 +254,10 @@ struct err *colleague_admit(struct arena *a, const struct request_target *api, s
 	if (c->ttl_s < ACCOUNT_TOKEN_S_MIN)
 		return err_new(ERR_BAD_REQUEST,
 			       "with '--namespace', option '--ttl' must be at least 10m");
-	TRY(account_check_role(&account, c->role ?: DEFAULT_ROLE));
-	TRY(prepare_namespace(&account, c->ns));
+	if (c->role == NULL)
+		TRY(find_role(&account, c));
+	TRY(account_check_role(&account, c->role));
+	TRY(prepare_namespace(call, &account, c));
 	TRY(prepare_account(&account));
 	TRY(bind_role(&account, c));
 	if (strcmp(c->role, "cluster-admin") == 0)

@@ -4,6 +4,7 @@
 #define CLI_ACCESS_COLLEAGUE_H
 
 #include "cli/access/account.h"
+#include "cli/grammar/call.h"
 
 struct colleague {
 	const char *user, *ns;
@@ -13,8 +14,11 @@ struct colleague {
 	const char *selector; /* Of labels, for the account and all bindings of the user. */
 	struct account_token token;
 };
-/* Blocks. A repeated call completes one that was interrupted. */
-struct err *colleague_admit(struct arena *a, const struct request_target *api,
+/*
+ * Blocks. Asks as confirm.h does before a role with which the user could become root on a node.
+ * A repeated call completes one that was interrupted.
+ */
+struct err *colleague_admit(const struct call *call, const struct request_target *api,
 			    struct colleague *c) MUST_CHECK;
 
 #endif

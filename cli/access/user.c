@@ -3,7 +3,6 @@
  * wiring: `tripod user create` writes a kubeconfig for a person or program with the permissions that RBAC
  * gives to its name and groups. A certificate cannot be revoked, so it is valid for a limited time.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,6 +28,7 @@
 #define SIGNED_S_MAX (INT64_C(365) * 86400)
 
 struct issue {
+	const struct call *call;
 	struct arena *a;
 	struct request_target api;
 	struct identity_user user; /* With temporary files. */
@@ -36,7 +36,6 @@ struct issue {
 	const char *groups[GROUPS_MAX + 1]; /* NULL-terminated. */
 	int64_t ttl_s;
 	struct colleague colleague; /* Only with a namespace. */
-	const char *kept_path;      /* For a foreign file that the kubeconfig replaces, or NULL. */
 };
 
 /* "system:masters" cannot be restricted, and the others identify components. */
@@ -142,7 +141,6 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 {
 	struct identity_endpoint endpoints[CONFIG_MASTERS_MAX + 1];
 	struct api_endpoint server = m->server;
-	struct err *e;
 	size_t n = 0;
 
 	if (m->ca_file == NULL)
@@ -156,7 +154,7 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 			   : pki_issue(m->ca_file, arena_printf(o->a, "%s/ca.key", m->pki),
 				       &o->request, o->user.cert, o->user.key));
 	if (o->colleague.ns != NULL) {
-		TRY(colleague_admit(o->a, &o->api, &o->colleague));
+		TRY(colleague_admit(o->call, &o->api, &o->colleague));
 		o->user.ns = o->colleague.ns;
 		o->user.token = o->colleague.token.text;
 		/* These names stay apart when the file is merged with others. */
@@ -166,12 +164,7 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 			endpoints[i].name =
 				arena_printf(o->a, "%s-%s", o->user.name, endpoints[i].name);
 	}
-	if (o->kept_path != NULL && rename(out, o->kept_path) != 0)
-		return err_errno(errno, "cannot rename %s", out);
-	e = identity_write_user_kubeconfig(m->ca_file, out, server.port, &o->user, endpoints, n);
-	if (e != NULL && o->kept_path != NULL && rename(o->kept_path, out) != 0)
-		return err_wrap(e, "the former file stays in '%s'", o->kept_path);
-	TRY(e);
+	TRY(identity_write_user_kubeconfig(m->ca_file, out, server.port, &o->user, endpoints, n));
 	print_summary(o, server, out);
 	return NULL;
 }
@@ -190,8 +183,6 @@ static bool is_kubeconfig_of(struct arena *a, const char *path, const char *name
 /* The default name may be taken: for a user named admin it is admin.conf. */
 static struct err *check_output(struct issue *o, const struct call *call, const char *out)
 {
-	const char *problem;
-	unsigned number = 1;
 	struct stat st;
 
 	if (stat(out, &st) != 0)
@@ -201,16 +192,8 @@ static struct err *check_output(struct issue *o, const struct call *call, const 
 			       out);
 	if (call_has(call, "out") || is_kubeconfig_of(o->a, out, o->user.name))
 		return NULL;
-	problem = arena_printf(o->a, "'%s' belongs to another user or program", out);
-	if (call_has(call, "namespace"))
-		return err_new(ERR_CONFLICT, "%s: name a file with --out", problem);
-	/* Without a namespace, scripts for earlier releases expect the new kubeconfig under this name. */
-	do
-		o->kept_path = arena_printf(o->a, "%s.~%u~", out, number++);
-	while (lstat(o->kept_path, &st) == 0);
-	return terminal_confirm_or_warn(
-		arena_printf(o->a, "%s, and is renamed to '%s'; --out names another file", problem,
-			     o->kept_path));
+	return err_new(ERR_CONFLICT,
+		       "'%s' belongs to another user or program: name a file with --out", out);
 }
 
 struct err *run_user_create(struct call *call)
@@ -218,7 +201,8 @@ struct err *run_user_create(struct call *call)
 	struct arena *a = call->a;
 	const char *name = call->arguments[0];
 	const char *out = call_text(call, "out") ?: arena_printf(a, "%s.conf", name);
-	struct issue o = { .a = a,
+	struct issue o = { .call = call,
+			   .a = a,
 			   .user = { name, arena_printf(a, "%s.crt.tmp", out),
 				     arena_printf(a, "%s.key.tmp", out) },
 			   .ttl_s = call_seconds(call, "ttl") };

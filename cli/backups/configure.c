@@ -8,9 +8,9 @@
 #include "base/os/file.h"
 #include "base/rand.h"
 #include "cli/backups/actions.h"
-#include "store/database/backup.h"
 #include "cli/grammar/call.h"
 #include "daemon/client/terminal.h"
+#include "cli/grammar/confirm.h"
 #include "cli/output/listing.h"
 
 #define NS_PER_MS  1000000
@@ -69,13 +69,21 @@ static struct err *choose_bucket(struct backup_call *c)
 static struct err *apply_options(struct backup_call *c)
 {
 	struct backup_settings *s = &c->own.settings;
+	const size_t keep = (size_t)call_number(c->call, "keep") ?: s->keep;
 
 	if (call_has(c->call, "on") && call_has(c->call, "off"))
 		return err_new(ERR_BAD_REQUEST, "options '--on' and '--off' exclude each other");
 	if (call_has(c->call, "on") || call_has(c->call, "off"))
 		s->off = call_has(c->call, "off");
 	s->interval_ms = call_number(c->call, "interval") ?: s->interval_ms;
-	s->keep = (size_t)call_number(c->call, "keep") ?: s->keep;
+	if (c->own.configured && keep < s->keep)
+		TRY(confirm_destruction(
+			c->call,
+			arena_printf(
+				c->call->a,
+				"this deletes the oldest backups, since the masters now keep %zu",
+				s->keep)));
+	s->keep = keep;
 	if (call_has(c->call, "new-key"))
 		rand_secure(s->key.bytes, sizeof(s->key.bytes));
 	return choose_bucket(c);
@@ -169,22 +177,6 @@ static struct err *backup_show_key(struct backup_call *c)
 	return NULL;
 }
 
-/* Any word was a FILE once. A job that renews such a file must not seem to succeed. */
-static struct err *check_no_snapshot(const char *word)
-{
-	scoped_err struct err *e = NULL;
-
-	if (!source_is_snapshot(word))
-		return NULL;
-	e = backup_check(word);
-	if (e != NULL)
-		return NULL;
-	return err_new(ERR_CONFLICT,
-		       "'%s' is a subcommand and a snapshot in this directory: write './%s' "
-		       "for the file, or run the subcommand elsewhere",
-		       word, word);
-}
-
 struct err *run_backup(struct call *call)
 {
 	static const struct {
@@ -196,11 +188,9 @@ struct err *run_backup(struct call *call)
 	struct backup_call c = { call, .source = source_of_call(call),
 				 .argument = call->arguments[0],
 				 .series = call_text(call, "series") };
-	/* A line that has meant a file named "status" still does. */
-	const bool may_mean_file = c.argument == NULL && strcmp(call_verb(call), "status") != 0;
-	struct err *e = may_mean_file ? check_no_snapshot(call_verb(call)) : NULL;
+	struct err *e = NULL;
 
-	for (size_t i = 0; e == NULL && i < ARRAY_SIZE(actions); i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
 		if (strcmp(actions[i].verb, call_verb(call)) == 0)
 			e = actions[i].run(&c);
 	}

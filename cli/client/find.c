@@ -15,14 +15,14 @@
 #include "cli/grammar/grammar.h"
 #include "cli/migrate/kubeconfig.h"
 #include "daemon/client/endpoint.h"
-#include "daemon/client/terminal.h"
 #include "daemon/config/config_file.h"
 #include "daemon/installation/installation.h"
 #include "cli/lab_directory/cluster.h"
+#include "net/tls/pki.h"
 
 #define KUBECONFIG_BYTES_MAX ((size_t)16 << 20)
 
-/* ---- the default ---- */
+/* ---- places ---- */
 
 static bool has_file(const char *dir, const char *name, int mode)
 {
@@ -34,12 +34,6 @@ static bool has_file(const char *dir, const char *name, int mode)
 bool masters_is_lab(const char *dir)
 {
 	return has_file(dir, "cluster.json", F_OK);
-}
-
-bool masters_has_two_defaults(void)
-{
-	return config_file_exists(INSTALLATION_CONFIG_DIR "/master.json") &&
-	       masters_is_lab(CLUSTER_DIR_DEFAULT);
 }
 
 const char *masters_kubeconfig(struct arena *a)
@@ -66,118 +60,13 @@ bool masters_has_ca(struct arena *a, const char *pki, struct bytes ca)
 	return ca.len > 0 && strstr(own, arena_text(a, ca)) != NULL;
 }
 
-/* Whether the current context is for the cluster in `dir`. The place of the file does not tell. */
-static bool has_ca_of(struct arena *a, const char *kubeconfig, const char *dir)
-{
-	struct kubeconfig k;
-	scoped_err struct err *e = kubeconfig_load(a, kubeconfig, NULL, &k);
-
-	return e == NULL && masters_has_ca(a, arena_printf(a, "%s/pki", dir), k.ca);
-}
-
 const char *masters_lab_dir(const struct call *call)
 {
 	const char *path = call_text(call, "cluster");
 
 	if (path != NULL && masters_is_kubeconfig(path))
 		return find_lab_of(call->a, path) ?: path;
-	if (path == NULL && !masters_is_lab(CLUSTER_DIR_DEFAULT))
-		path = find_lab_of(call->a, masters_kubeconfig(call->a));
-	return path ?: CLUSTER_DIR_DEFAULT;
-}
-
-/* A user who may not read the keys of this machine's cluster gets the kubeconfig. */
-static const char *find_default(struct arena *a)
-{
-	const char *kubeconfig = masters_kubeconfig(a), *dir = find_lab_of(a, kubeconfig);
-	const bool is_named = kubeconfig == getenv("KUBECONFIG");
-
-	if (config_file_exists(INSTALLATION_CONFIG_DIR "/master.json"))
-		dir = INSTALLATION_CONFIG_DIR;
-	else if (masters_is_lab(CLUSTER_DIR_DEFAULT))
-		dir = CLUSTER_DIR_DEFAULT;
-	else if (dir != NULL && !has_ca_of(a, kubeconfig, dir))
-		dir = NULL;
-	if (!is_named && access(kubeconfig, F_OK) != 0)
-		return dir;
-	if (dir == NULL || (geteuid() != 0 && !has_file(dir, "pki/admin.key", R_OK)))
-		return kubeconfig;
-	return dir;
-}
-
-/* Whether $KUBECONFIG is set, and is for another cluster than this default. */
-static bool overrides_variable(struct arena *a, const char *path)
-{
-	const char *named = getenv("KUBECONFIG") ?: "";
-
-	return named[0] != '\0' && path != NULL && strcmp(path, named) != 0 &&
-	       !has_ca_of(a, named, path);
-}
-
-const char *masters_default(struct arena *a)
-{
-	const char *path = find_default(a);
-
-	if (overrides_variable(a, path))
-		progress("warning: using the cluster in %s; '--cluster %s' names that of "
-			 "$KUBECONFIG",
-			 path, masters_kubeconfig(a));
-	return path;
-}
-
-/* ---- where kubectl would act elsewhere ---- */
-
-struct err *masters_confirm_default(const struct call *call)
-{
-	const struct command_option *option = command_option(call->command, "cluster");
-	const char *path;
-
-	if (option == NULL || strcmp(option->value, "PATH") != 0 || call_only_reads(call) ||
-	    !terminal_is_interactive())
-		return NULL;
-	path = call_text(call, "cluster") ?: find_default(call->a);
-	if (!overrides_variable(call->a, path))
-		return NULL;
-	return terminal_confirm(arena_printf(call->a,
-					     "this acts on the cluster in %s, not on that of "
-					     "$KUBECONFIG, which needs '--cluster %s'",
-					     path, masters_kubeconfig(call->a)));
-}
-
-const char *masters_context_namespace(const struct call *call)
-{
-	const char *context = call_text(call, "context"), *path = call_text(call, "cluster");
-	const char *kubeconfig = masters_kubeconfig(call->a);
-	scoped_err struct err *e = NULL;
-	struct kubeconfig k;
-
-	if (path == NULL)
-		path = context != NULL ? kubeconfig : find_default(call->a);
-	if (path != NULL && masters_is_kubeconfig(path))
-		kubeconfig = path;
-	else if (path == NULL || !has_ca_of(call->a, kubeconfig, path))
-		return "";
-	e = kubeconfig_load(call->a, kubeconfig, context, &k);
-	return e == NULL ? k.ns : "";
-}
-
-struct err *masters_confirm_namespace(const struct call *call, const char *used)
-{
-	const char *ns, *sentence;
-
-	if (used[0] == '\0' || call_is_given(call, "namespace"))
-		return NULL;
-	ns = terminal_printable(call->a, masters_context_namespace(call));
-	if (ns[0] == '\0' || strcmp(ns, used) == 0)
-		return NULL;
-	sentence = arena_printf(call->a,
-				"this uses the namespace %s, not that of the kubeconfig's context, "
-				"which needs '-n %s'",
-				used, ns);
-	if (!call_only_reads(call))
-		return terminal_confirm_or_warn(sentence);
-	progress("warning: %s", sentence);
-	return NULL;
+	return path ?: find_lab_of(call->a, masters_kubeconfig(call->a)) ?: CLUSTER_DIR_DEFAULT;
 }
 
 /* ---- a test cluster ---- */
@@ -269,38 +158,16 @@ bool masters_is_kubeconfig(const char *path)
 	return value_get(&file, "clusters") != NULL;
 }
 
-/* ---- opening ---- */
+/* ---- the files of a cluster on this machine ---- */
 
-static struct err *open_path(struct masters *m, const char *path, const char *context,
-			     const char *reason)
+static struct err *open_files(struct masters *m, const char *path)
 {
-	struct kubeconfig k;
 	struct stat st;
 
-	path = path ?: context != NULL ? masters_kubeconfig(&m->arena) : masters_default(&m->arena);
-	if (path == NULL)
-		return err_new(ERR_NOT_FOUND,
-			       "this machine is no master, and has neither a test cluster nor a "
-			       "kubeconfig: name a cluster with --cluster or $KUBECONFIG");
-	if (masters_is_kubeconfig(path)) {
-		if (reason != NULL)
-			return err_new(ERR_FORBIDDEN,
-				       "run this command as root on one of the masters ('tripod "
-				       "status' lists them), because it %s; the kubeconfig '%s' "
-				       "gives no access to that",
-				       reason, path);
-		TRY(kubeconfig_load(&m->arena, path, context, &k));
-		m->kubeconfig = arena_strdup(&m->arena, path);
-		m->user = k.user;
-		return err_wrap(use_kubeconfig(m, &k), "%s", path);
-	}
 	if (stat(config_file_find(&m->arena, path), &st) != 0 ||
 	    (S_ISDIR(st.st_mode) && access(path, X_OK) != 0))
 		return err_errno(errno, "no cluster in '%s'", path);
 	m->file = arena_printf(&m->arena, "%s%s", path, S_ISDIR(st.st_mode) ? "/master.json" : "");
-	if (context != NULL)
-		return err_new(ERR_BAD_REQUEST, "option '--context' needs a kubeconfig, not '%s'",
-			       path);
 	if (masters_is_lab(path))
 		return read_lab(m, path);
 	if (!config_file_exists(m->file))
@@ -309,6 +176,148 @@ static struct err *open_path(struct masters *m, const char *path, const char *co
 			       "master.json this machine is no master",
 			       path);
 	return masters_open_master(m->file, m);
+}
+
+/* The CA alone does not tell, since a cluster that was restored from a backup has the same. */
+static bool is_for_cluster_in(const struct kubeconfig *k, const char *path)
+{
+	scoped_masters m = { 0 };
+	struct api_endpoint server;
+	scoped_err struct err *e = open_files(&m, path) ?: masters_load_own(&m) ?: api_endpoint_parse(k->a, k->server, &server);
+	bool is_own;
+
+	if (e != NULL || !masters_has_ca(k->a, m.pki, k->ca) ||
+	    url_split(BYTES_STR(k->server)).port != m.api_port)
+		return false;
+	is_own = strcmp(server.host, m.own.virtual_ip ?: "") == 0 ||
+		 strcmp(server.host, m.own.other_virtual_ip ?: "") == 0 ||
+		 (m.local != NULL && words_have("localhost 127.0.0.1 ::1", server.host));
+	for (size_t i = 0; i < m.count; i++)
+		is_own |= strcmp(server.host, m.addresses[i]) == 0;
+	return is_own;
+}
+
+/* ---- the default ---- */
+
+static bool is_of_administrator(const struct kubeconfig *k)
+{
+	struct pki_names names;
+	scoped_err struct err *e = pki_parse_certificate(k->cert, k->a, &names);
+
+	for (size_t i = 0; e == NULL && i < names.organization_count; i++) {
+		if (strcmp(names.organizations[i], "system:masters") == 0)
+			return true;
+	}
+	return false;
+}
+
+static const char *find_local(void)
+{
+	if (config_file_exists(INSTALLATION_CONFIG_DIR "/master.json"))
+		return INSTALLATION_CONFIG_DIR;
+	return masters_is_lab(CLUSTER_DIR_DEFAULT) ? CLUSTER_DIR_DEFAULT : NULL;
+}
+
+/* A $KUBECONFIG that cannot be read counts too: it was meant to name a cluster. */
+static bool has_kubeconfig(struct arena *a)
+{
+	struct stat st;
+
+	return (getenv("KUBECONFIG") ?: "")[0] != '\0' ||
+	       (stat(masters_kubeconfig(a), &st) == 0 && st.st_size > 0);
+}
+
+/*
+ * The files of the kubeconfig's cluster replace the kubeconfig if they are on this machine, since
+ * they reach each master, also without a leader. They give all rights, so the kubeconfig of another
+ * user is replaced only for a command that cannot work without the keys.
+ */
+static const char *find_default(struct arena *a, bool needs_keys)
+{
+	const char *kubeconfig = masters_kubeconfig(a);
+	const char *const dirs[] = { INSTALLATION_CONFIG_DIR, find_lab_of(a, kubeconfig),
+				     CLUSTER_DIR_DEFAULT };
+	scoped_err struct err *e = NULL;
+	struct kubeconfig k;
+
+	if (!has_kubeconfig(a))
+		return find_local();
+	e = kubeconfig_load(a, kubeconfig, NULL, &k);
+	if (e != NULL || !(needs_keys || is_of_administrator(&k)))
+		return kubeconfig;
+	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
+		if (dirs[i] != NULL &&
+		    (geteuid() == 0 || has_file(dirs[i], "pki/admin.key", R_OK)) &&
+		    is_for_cluster_in(&k, dirs[i]))
+			return dirs[i];
+	}
+	return kubeconfig;
+}
+
+const char *masters_default(struct arena *a)
+{
+	return find_default(a, false);
+}
+
+const char *masters_context_namespace(const struct call *call)
+{
+	const char *path = call_text(call, "cluster");
+	const bool names_file = path != NULL && masters_is_kubeconfig(path);
+	struct kubeconfig k;
+	scoped_err struct err *e =
+		kubeconfig_load(call->a, names_file ? path : masters_kubeconfig(call->a),
+				call_text(call, "context"), &k);
+
+	/* The files of a cluster could be a pipe, so they are read only if it matters. */
+	if (e != NULL || k.ns[0] == '\0')
+		return "";
+	return path == NULL || names_file || is_for_cluster_in(&k, path) ? k.ns : "";
+}
+
+/* ---- opening ---- */
+
+static struct err *refuse_kubeconfig(const char *path, const char *reason)
+{
+	const char *local = find_local();
+
+	if (local != NULL && geteuid() == 0)
+		return err_new(ERR_FORBIDDEN,
+			       "this command works only on a master, because it %s, and the "
+			       "kubeconfig '%s' gives no access to that; '--cluster %s' names the "
+			       "cluster of this machine",
+			       reason, path, local);
+	return err_new(ERR_FORBIDDEN,
+		       "run this command as root on one of the masters ('tripod status' lists "
+		       "them), because it %s; the kubeconfig '%s' gives no access to that",
+		       reason, path);
+}
+
+static struct err *open_path(struct masters *m, const char *given, const char *context,
+			     const char *reason)
+{
+	const char *kubeconfig = masters_kubeconfig(&m->arena);
+	const char *path = given
+				   ?: context != NULL ? kubeconfig
+						      : find_default(&m->arena, reason != NULL);
+	struct kubeconfig k;
+
+	if (path == NULL)
+		return err_new(ERR_NOT_FOUND,
+			       "this machine is no master, and has neither a test cluster nor a "
+			       "kubeconfig: name a cluster with --cluster or $KUBECONFIG");
+	if ((given == NULL && strcmp(path, kubeconfig) == 0) || masters_is_kubeconfig(path)) {
+		if (reason != NULL)
+			return refuse_kubeconfig(path, reason);
+		TRY(kubeconfig_load(&m->arena, path, context, &k));
+		m->kubeconfig = arena_strdup(&m->arena, path);
+		m->user = k.user;
+		return err_wrap(use_kubeconfig(m, &k), "%s", path);
+	}
+	TRY(open_files(m, path));
+	if (context != NULL)
+		return err_new(ERR_BAD_REQUEST, "option '--context' needs a kubeconfig, not '%s'",
+			       path);
+	return NULL;
 }
 
 struct err *masters_open(const char *path, const char *context, struct masters *m)

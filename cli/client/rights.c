@@ -3,58 +3,9 @@
 #include "cli/client/rights.h"
 
 #include "api/machinery/metadata.h"
-#include "api/machinery/schema.h"
-#include "cli/client/find.h"
 #include "daemon/client/terminal.h"
 
-#define RULES_REVIEWS "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews"
-#define DISCOVERY     "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
-
-/* Tripod's own kinds have no namespace, but commands choose them by that of their claim. */
-static bool is_beyond_namespaces(const struct value *groups, const struct value *resource)
-{
-	const struct schema *s = &schema_builtin;
-
-	if (value_list_has(groups, BYTES_STR("tripod.io")))
-		return false;
-	for (size_t i = 0; i < s->kind_count && value_count(groups) == 1; i++) {
-		const struct schema_kind *k = &s->kinds[i];
-
-		if (value_is(resource, schema_string(s, k->plural)) &&
-		    value_is(value_at(groups, 0), type_group(kind_type(s, k))))
-			return (k->flags & KIND_NAMESPACED) == 0;
-	}
-	return false;
-}
-
-static struct err *review_rules(const struct call *call, struct value *ret)
-{
-	const struct value spec = OBJECT_OF(call->a, { "namespace", value_str("default") });
-	const struct value review = OBJECT_OF(call->a, { "spec", spec });
-	scoped_masters m = { 0 };
-	struct request_target api;
-
-	TRY(masters_find(call, &m));
-	if (m.kubeconfig == NULL)
-		return err_new(ERR_PRECONDITION, "the keys of a master give all rights");
-	TRY(masters_target(&m, MASTERS_REST, m.server.host, &api));
-	api.timeout_ms = REQUEST_CONNECT_MS;
-	return request_api(&api, "POST", RULES_REVIEWS, &review, call->a, ret);
-}
-
-bool rights_exclude_default(const struct call *call)
-{
-	struct value review;
-	scoped_err struct err *e = review_rules(call, &review);
-
-	if (e != NULL || value_true(value_path(&review, "status.incomplete")))
-		return false;
-	VALUE_FOR(rule, value_path(&review, "status.resourceRules"))
-		VALUE_FOR(resource, value_get(rule, "resources"))
-			if (!is_beyond_namespaces(value_get(rule, "apiGroups"), resource))
-				return false;
-	return true;
-}
+#define DISCOVERY "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
 static struct value copy_text(const struct value *v, const char *path)
 {

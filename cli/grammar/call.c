@@ -105,13 +105,11 @@ static const char *correct_option(const struct command *c, const char *name)
 /* The message lacks the value, which may be a token. */
 static struct err *refuse_option(const struct command *c, const struct line_option *given)
 {
-	const char *like = aliases_successor(c, given->name);
+	const char *like = given->typed[1] == '-' ? correct_option(c, given->name) : NULL;
 
-	if (like == NULL && given->is_of_noun)
+	if (given->is_of_noun)
 		return err_new(ERR_BAD_REQUEST, "option '%s' is not for 'tripod %s'", given->typed,
 			       c->name);
-	if (like == NULL && given->typed[1] == '-')
-		like = correct_option(c, given->name);
 	if (like != NULL)
 		return err_new(ERR_BAD_REQUEST, "unknown option '%s'; did you mean '--%s'?",
 			       given->typed, like);
@@ -158,11 +156,8 @@ struct err *call_bind(const struct line *l, const struct command *c, int64_t now
 			      .values = arena_zalloc(l->a, (count + 1) * sizeof(*ret->values)) };
 	for (size_t i = 0; i < l->option_count; i++) {
 		const struct line_option *given = &l->options[i];
-		const struct command_option *o;
+		const struct command_option *o = line_option_of(c, given);
 
-		if (given->name == NULL)
-			continue;
-		o = line_option_of(c, given);
 		TRY(o != NULL ? set_value(ret, o, given->value, now_ms) : refuse_option(c, given));
 	}
 	for (size_t i = 0; i < count; i++) {
@@ -208,11 +203,12 @@ bool call_is_given(const struct call *call, const char *name)
 	return call_has(call, name) && !get_value(call, name).is_preset;
 }
 
-bool call_only_reads(const struct call *call)
+void call_set_preset(struct call *call, const char *name, const char *text)
 {
-	return call_has(call, "dry-run") ||
-	       words_have("status doctor support get history list show diff verify backups kept",
-			  call_verb(call));
+	const struct command_option *o = command_option(call->command, name);
+
+	ASSERT(o != NULL && o->type == OPTION_TEXT && !call_is_given(call, name));
+	call->values[o - call->command->options] = (struct option_value){ text, .is_preset = true };
 }
 
 const char *call_describe_loss(const struct call *call)

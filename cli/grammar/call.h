@@ -25,7 +25,6 @@ typedef struct err *command_run(struct call *call);
 const char *call_text(const struct call *call, const char *name);
 bool call_has(const struct call *call, const char *name);
 bool call_is_given(const struct call *call, const char *name); /* Not just by its preset. */
-bool call_only_reads(const struct call *call); /* It is known to change nothing in a cluster. */
 /* A DURATION in milliseconds (-1: forever), a MOMENT in Unix milliseconds (0: a revision). */
 int64_t call_number(const struct call *call, const char *name);
 int64_t call_seconds(const struct call *call, const char *name); /* Of a DURATION. */

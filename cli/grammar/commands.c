@@ -19,7 +19,8 @@
 #define DURATION(name, from, to, ...) \
 	{ name, "DURATION", __VA_ARGS__, .min = from, to, OPTION_DURATION },
 #define OPTIONS(...)                  (const struct command_option[]){ __VA_ARGS__ { 0 } }
-#define NOUN(name, heading, summary)  { name, heading, summary, NULL, "", "", "", OPTIONS() },
+#define NOUN(name, heading, summary, ...) \
+	{ name, heading, summary, NULL, "", "", "", OPTIONS(), __VA_ARGS__ },
 #define COMMAND(name, words, function, heading, summary, text, examples, ...) \
 	{ name, heading, summary, function, .arguments = words, text, examples, OPTIONS(__VA_ARGS__) },
 #define VERB(name, words, function, summary, text, examples, ...) \

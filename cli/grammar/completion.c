@@ -156,8 +156,8 @@ void completion_write(char **argv, struct buf *out)
 		return;
 	}
 	l = line_split(&a, argv);
-	l.wants_help = true; /* So that a noun alone is not taken for a former command. */
-	e = aliases_apply(&l) ?: line_command(&l, &c);
+	l.wants_help = true; /* So that a noun alone is not taken for its usual verb. */
+	e = line_command(&l, &c);
 	if (e == NULL)
 		offer_for_command(&to, &l, c);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The question before a command destroys something. Its marks in commands.tbl say how it asks. */
+/*
+ * The question before a command destroys something. Its marks in commands.tbl say when it asks.
+ * Without a terminal nobody can answer, so the command is refused unless it has --yes.
+ */
 #ifndef CLI_GRAMMAR_CONFIRM_H
 #define CLI_GRAMMAR_CONFIRM_H
 

@@ -2,7 +2,7 @@
 /*
  * The table of commands, and the way from the words of a command line to a call:
  *
- *   line_split -> aliases_apply -> call_bind -> the command's function
+ *   line_split -> line_command -> call_bind -> the command's function
  */
 #ifndef CLI_GRAMMAR_GRAMMAR_H
 #define CLI_GRAMMAR_GRAMMAR_H
@@ -28,15 +28,15 @@ struct command_option {
 	enum option_type type;
 	char letter;
 	bool required;
+	bool of_context; /* The namespace of the kubeconfig's context comes before the preset. */
 };
 
 /* Only a harmless command is offered as a correction of spelling. See also confirm.h. */
 enum command_harm {
 	HARM_NONE,
 	HARM_DISRUPTS, /* It ends a service or an access, but destroys only what its options say. */
-	HARM_ASKS_FIRST,  /* The question comes before the command runs. A script gets a warning. */
-	HARM_ASKS_ITSELF, /* The same, once the command knows the details. */
-	HARM_NEEDS_YES,   /* It asks itself, and refuses a script without --yes. */
+	HARM_ASKS_FIRST,  /* The question comes before the command runs. */
+	HARM_ASKS_ITSELF, /* The command asks once it knows the details. */
 };
 
 struct command {
@@ -49,7 +49,8 @@ struct command {
 	const char *examples;                 /* One in each line, without "tripod". */
 	const struct command_option *options; /* Ends with one without a name. */
 	enum command_harm harm;
-	const char *loss; /* What it destroys; NULL unless it asks. */
+	const char *loss;       /* What it destroys; NULL unless it asks. */
+	const char *usual_verb; /* What a noun alone means; NULL: its help. It must only read. */
 };
 
 /* ---- commands.c ---- */
@@ -70,51 +71,37 @@ bool words_have(const char *list, const char *word);
 /* ---- line.c ---- */
 
 struct line_option {
-	const char *typed; /* "--conf", "-c" */
-	const char *name;  /* Without dashes; NULL: an alias has removed the option. */
+	const char *typed; /* "--config", "-c" */
+	const char *name;  /* Without dashes. */
 	const char *value; /* NULL: it has none. */
 	bool is_of_noun;   /* Some verb of the noun has this option. */
 };
 struct line {
 	struct arena *a;
-	const char *noun, *verb; /* The verb is NULL until line_command or an alias sets it. */
+	const char *noun, *verb; /* The verb is NULL until line_command sets it. */
 	char **words;            /* The other words that are no options, then NULL. */
 	size_t word_count, words_after_dashes;
 	struct line_option *options;
 	size_t option_count;
 	const char *text; /* For struct call. */
 	bool has_dashes, wants_help;
-	/* Set by aliases_apply. */
-	bool prefers_lab;     /* Its default is the test cluster, also on a master. */
-	const char *question; /* The line may be a guess; this says what it will do. */
 };
 /* `argv` has at least one word, and lacks the name of the program. */
 struct line line_split(struct arena *a, char **argv);
 struct line_option *line_option(const struct line *l, const char *name); /* The last one. */
 const struct command_option *line_option_of(const struct command *c,
 					    const struct line_option *given);
-void line_add_option(struct line *l, const char *typed, const char *name, const char *value);
 /* Takes the verb from the words. If there is none, *ret is the noun. */
 struct err *line_command(struct line *l, const struct command **ret) MUST_CHECK;
-bool line_resembles_verb(const char *word); /* Of any command. */
 
 /* ---- call.c ---- */
 
 struct err *call_bind(const struct line *l, const struct command *c, int64_t now_ms,
 		      struct call *ret) MUST_CHECK;
+/* Replaces the preset of a TEXT that is not given. */
+void call_set_preset(struct call *call, const char *name, const char *text);
 /* "this destroys ...", by the marks of the command and its given options; NULL = nothing. */
 const char *call_describe_loss(const struct call *call);
-
-/* ---- aliases.c ---- */
-
-/* Rewrites a command line of an earlier release to its present form, and leaves others alone. */
-struct err *aliases_apply(struct line *l) MUST_CHECK;
-/* The present first word for a former one, or else `word`. */
-const char *aliases_noun(const char *word);
-/* The released option of a command that `typed` names or abbreviates, or NULL. */
-const char *aliases_option(struct arena *a, const char *command, const char *typed);
-/* The option of `c` that has replaced this one, or NULL. */
-const char *aliases_successor(const struct command *c, const char *name);
 
 /* ---- help.c, completion.c ---- */
 

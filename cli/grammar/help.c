@@ -16,10 +16,11 @@
 static const struct {
 	const char *name, *text;
 } terms[] = {
-	{ "PATH", "PATH is a kubeconfig, the directory of a test cluster, or the configuration "
-		  "directory or file of a master. The default is the first that exists of "
-		  "/etc/tripod, /var/lib/tripod/up, $KUBECONFIG and ~/.kube/config. "
-		  "--kubeconfig is another name of --cluster." },
+	{ "PATH",
+	  "PATH is a kubeconfig, the directory of a test cluster, or the configuration "
+	  "directory or file of a master. The default is the cluster of kubectl: that of "
+	  "$KUBECONFIG, or else of ~/.kube/config. Without both, it is /etc/tripod, or else "
+	  "/var/lib/tripod/up. --kubeconfig is another name of --cluster." },
 	{ "DURATION", "DURATION is for example 90 (seconds), 500ms, 5m, 1h30m or '2 days'." },
 	{ "TIME",
 	  "TIME is for example '10m ago', yesterday, 14:05, '2027-01-31 14:05' or "
@@ -288,7 +289,6 @@ struct err *run_help(struct call *call)
 		struct line l = line_split(call->a, call->arguments);
 
 		l.wants_help = true;
-		TRY(aliases_apply(&l));
 		TRY(line_command(&l, &c));
 	}
 	if (strcmp(format, "text") == 0)

@@ -10,7 +10,7 @@
 /* By its name, or by its letter if that is not 0. */
 static const struct command_option *find_in_noun(const char *word, const char *name, char letter)
 {
-	const struct command *noun = command_find(aliases_noun(word));
+	const struct command *noun = command_find(word);
 
 	for (const struct command *c = noun;
 	     c != NULL && c->name != NULL && (c == noun || command_is_below(c, noun)); c++) {
@@ -22,16 +22,10 @@ static const struct command_option *find_in_noun(const char *word, const char *n
 	return NULL;
 }
 
-void line_add_option(struct line *l, const char *typed, const char *name, const char *value)
-{
-	ARENA_GROW_BY_COUNT(l->a, l->options, l->option_count);
-	l->options[l->option_count++] = (struct line_option){ typed, name, value };
-}
-
 /* Returns whether the option takes a value. An unknown one takes none. */
 static bool add_typed(struct line *l, const char *typed, const char *value)
 {
-	const char *released = aliases_option(l->a, l->noun, typed), *name = released ?: typed + 2;
+	const char *name = typed + 2;
 	bool is_letter = typed[1] != '-';
 	const struct command_option *o = find_in_noun(l->noun, name, is_letter ? typed[1] : 0);
 
@@ -41,10 +35,11 @@ static bool add_typed(struct line *l, const char *typed, const char *value)
 		l->wants_help = true;
 		return false;
 	}
-	line_add_option(l, typed, is_letter && o != NULL ? o->name : typed + 2, value);
-	l->options[l->option_count - 1].is_of_noun =
-		o != NULL && (is_letter || strcmp(name, typed + 2) == 0);
-	return o != NULL ? o->type != OPTION_FLAG : released != NULL;
+	ARENA_GROW_BY_COUNT(l->a, l->options, l->option_count);
+	l->options[l->option_count++] =
+		(struct line_option){ typed, is_letter && o != NULL ? o->name : name, value,
+				      o != NULL };
+	return o != NULL && o->type != OPTION_FLAG;
 }
 
 /* "--name", "--name=value" or "-Aojson". Returns whether the next word is the value. */
@@ -97,7 +92,7 @@ struct line line_split(struct arena *a, char **argv)
 struct line_option *line_option(const struct line *l, const char *name)
 {
 	for (size_t i = l->option_count; i-- > 0;) {
-		if (l->options[i].name != NULL && strcmp(l->options[i].name, name) == 0)
+		if (strcmp(l->options[i].name, name) == 0)
 			return &l->options[i];
 	}
 	return NULL;
@@ -111,7 +106,7 @@ const struct command_option *line_option_of(const struct command *c,
 		if (o->letter == given->typed[1])
 			return o;
 	}
-	return command_option(c, given->name ?: "");
+	return command_option(c, given->name);
 }
 
 static const char *get_word_below(const void *noun, size_t i)
@@ -181,12 +176,14 @@ static struct err *find_command(struct line *l, const struct command **ret)
 	*ret = strchr(l->noun, ' ') == NULL ? command_find(l->noun) : NULL;
 	if (*ret == NULL)
 		return refuse_word(NULL, l->noun);
-	if (l->verb == NULL && l->word_count > 0 &&
+	if (l->word_count > 0 &&
 	    ((*ret)->run == NULL ||
 	     command_find(arena_printf(l->a, "%s %s", l->noun, l->words[0])) != NULL)) {
 		l->verb = *l->words++;
 		l->word_count--;
 	}
+	if (l->verb == NULL && !l->wants_help)
+		l->verb = (*ret)->usual_verb;
 	if (l->verb == NULL)
 		return NULL;
 	verb = command_find(arena_printf(l->a, "%s %s", l->noun, l->verb));
@@ -204,7 +201,7 @@ static struct err *check_cluster_options(const struct line *l)
 	for (size_t i = 0; i < l->option_count; i++) {
 		if (strcmp(l->options[i].typed, "--kubeconfig") == 0)
 			has_kubeconfig = true;
-		else if (strcmp(l->options[i].name ?: "", "cluster") == 0)
+		else if (strcmp(l->options[i].name, "cluster") == 0)
 			has_other = true;
 	}
 	if (has_kubeconfig && has_other)
@@ -223,14 +220,4 @@ struct err *line_command(struct line *l, const struct command **ret)
 	for (struct line_option *o; (o = line_option(l, "kubeconfig")) != NULL;)
 		o->name = "cluster";
 	return check_cluster_options(l);
-}
-
-static const char *get_any_word(const void *data, size_t i)
-{
-	return commands[i].name != NULL ? command_last_word(&commands[i]) : NULL;
-}
-
-bool line_resembles_verb(const char *word)
-{
-	return config_name_like(word, get_any_word, NULL) != NULL;
 }

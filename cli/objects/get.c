@@ -12,7 +12,6 @@
 #include <stdio.h>
 
 #include "api/machinery/status.h"
-#include "cli/client/find.h"
 #include "cli/client/state_client.h"
 #include "daemon/client/terminal.h"
 
@@ -269,7 +268,6 @@ static struct err *prepare_calls(struct getter *g, const struct call *call)
 	TRY(state_client_init(c, call));
 	c->at = w->at;
 	TRY(state_client_find_kind(c, w->kind, w->all ? "" : w->ns, &g->name));
-	TRY(masters_confirm_namespace(call, g->name.namespace_));
 	g->name.version = (char *)type_version(kind_type(c->schema, c->kind));
 	g->printer.schema = c->schema;
 	g->printer.kind = c->kind;

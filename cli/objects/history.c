@@ -10,7 +10,6 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/history/object_key.h"
-#include "cli/client/find.h"
 #include "cli/client/state_client.h"
 #include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
@@ -186,7 +185,6 @@ static struct err *show_history(struct lister *l, char **rest)
 	if (e != NULL && e->code == ERR_BAD_REQUEST && l->client.custom == NULL)
 		return list_undefined(l, kind, ns, e);
 	TRY(e);
-	TRY(masters_confirm_namespace(l->call, l->name.namespace_));
 	return list_changes(l);
 }
 

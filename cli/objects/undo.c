@@ -5,7 +5,6 @@
  */
 #include <stdio.h>
 
-#include "cli/client/find.h"
 #include "cli/objects/history.h"
 #include "cli/objects/undo_deletions.h"
 #include "cli/grammar/call.h"
@@ -102,7 +101,6 @@ static struct err *undo_deletions(struct undoer *u)
 		TRY(state_client_find_kind(&u->client, kind, u->ns, &u->name));
 	else
 		u->name.namespace_ = (char *)u->ns;
-	TRY(masters_confirm_namespace(u->call, u->name.namespace_));
 	TRY(deletions_find(&found));
 	if (found.count == 0)
 		return err_new(ERR_NOT_FOUND, "no client has deleted such an object%s%s since then",
@@ -126,7 +124,6 @@ static struct err *undo_change(struct undoer *u)
 		return err_new(ERR_BAD_REQUEST, "a name is required (see 'tripod undo --help')");
 	TRY(state_client_init(&u->client, u->call));
 	TRY(state_client_find_kind(&u->client, kind, u->ns, &u->name));
-	TRY(masters_confirm_namespace(u->call, u->name.namespace_));
 	u->name.name = (char *)name;
 	e = request_undo(u, u->revision);
 	if (e != NULL && u->steps > 0 && !u->dry_run)

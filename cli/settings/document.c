@@ -36,32 +36,103 @@ struct value document_changes(struct arena *a, const struct value *from, const s
 
 /* ---- secrets ---- */
 
-/* `key` is the name of `v` in `parent`, or "" in a list. A URL may contain a login or a token. */
-static bool is_secret(struct arena *a, const struct value *parent, const char *key,
-		      const struct value *v, bool of_registries)
+/*
+ * What may be shown of the section `registries`, by its path; "*" is a key that the user chooses.
+ * The parser skips what it does not know, so a password can be under any other key, or be part of one.
+ */
+static const struct {
+	const char *path, *keys;
+} open_maps[] = {
+	{ "", "mirrors configs auths proxy share_images" },
+	{ "/mirrors", "*" },
+	{ "/mirrors/*", "endpoint rewrite" },
+	{ "/mirrors/*/rewrite", "*" },
+	{ "/configs", "*" },
+	{ "/configs/*", "auth tls" },
+	{ "/configs/*/tls",
+	  "ca_file cert_file key_file ca_pem cert_pem key_pem insecure_skip_verify" },
+	{ "/proxy", "url no_proxy" },
+};
+
+#define OPEN_TEXTS                                                                                 \
+	"/share_images /mirrors/*/endpoint /mirrors/*/rewrite/* /proxy/url /proxy/no_proxy "       \
+	"/configs/*/tls/ca_file /configs/*/tls/cert_file /configs/*/tls/key_file "                 \
+	"/configs/*/tls/ca_pem /configs/*/tls/cert_pem /configs/*/tls/insecure_skip_verify"
+
+/* NULL: the map has a key that is not known, or has a login. */
+static const char *find_open_keys(struct arena *a, const struct value *map, const char *path)
 {
-	if (of_registries)
-		return strchr(value_cstr(a, v), '@') != NULL ||
-		       words_have("auth auths password identity_token identitytoken key key_pem",
-				  key);
+	const char *keys = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(open_maps); i++) {
+		if (strcmp(open_maps[i].path, path) == 0)
+			keys = open_maps[i].keys;
+	}
+	for (size_t i = 0; keys != NULL && i < value_member_count(map); i++) {
+		const char *key = arena_text(a, member_key(value_member_at(map, i)));
+
+		if (keys[0] == '*' ? strchr(key, '@') != NULL : !words_have(keys, key))
+			return NULL;
+	}
+	return keys;
+}
+
+/* A URL may have a login or a token, and the text of a certificate also its key. */
+static bool is_open_text(const char *path, const char *text)
+{
+	return words_have(OPEN_TEXTS, path) && strchr(text, '@') == NULL &&
+	       (strchr(text, '?') == NULL || strcmp(path, "/mirrors/*/rewrite/*") == 0) &&
+	       strstr(text, "PRIVATE KEY") == NULL;
+}
+
+static void hide_of_registries(struct arena *a, struct value *v, const char *path)
+{
+	const char *keys = v->type == VALUE_OBJECT ? find_open_keys(a, v, path) : NULL;
+
+	if (v->type == VALUE_LIST) {
+		for (size_t i = 0; i < v->len; i++)
+			hide_of_registries(a, value_item(v, i), path);
+	} else if (keys != NULL) {
+		for (size_t i = 0; i < v->len; i++) {
+			struct member *m = value_member_at(v, i);
+			const char *key = keys[0] == '*' ? "*" : arena_text(a, member_key(m));
+
+			hide_of_registries(a, &m->value, arena_printf(a, "%s/%s", path, key));
+		}
+	} else if (v->type == VALUE_OBJECT ||
+		   (v->type != VALUE_NULL && !is_open_text(path, value_cstr(a, v)))) {
+		*v = value_str(DOCUMENT_HIDDEN);
+	}
+}
+
+/*
+ * For the other sections, which refuse unknown keys. `key` is the name of `v` in `parent`, or "" in
+ * a list. A URL may contain a token.
+ */
+static bool is_secret(struct arena *a, const struct value *parent, const char *key,
+		      const struct value *v)
+{
 	return words_have("csv token secret webhookURL", key) ||
 	       (strcmp(key, "environment") == 0 && value_get(parent, "namespaces") != NULL) ||
 	       (strcmp(key, "key") == 0 && value_get(parent, "server") != NULL) ||
 	       (strcmp(key, "server") == 0 && strchr(value_cstr(a, v), '?') != NULL);
 }
 
-static void hide_secrets(struct arena *a, struct value *v, bool of_registries)
+static void hide_secrets(struct arena *a, struct value *v)
 {
 	for (size_t i = 0; i < value_count(v); i++) {
 		struct member *m = v->type == VALUE_LIST ? NULL : value_member_at(v, i);
 		struct value *part = m != NULL ? &m->value : value_item(v, i);
 		const char *key = m != NULL ? arena_text(a, member_key(m)) : "";
 
-		if (!of_registries && strcmp(key, "staticManifestsDir") == 0)
+		if (strcmp(key, "staticManifestsDir") == 0)
 			continue; /* They have no credentials, but labels of any name. */
-		if (is_secret(a, v, key, part, of_registries))
+		if (strcmp(key, "registries") == 0)
+			hide_of_registries(a, part, "");
+		else if (is_secret(a, v, key, part))
 			*part = value_str(DOCUMENT_HIDDEN);
-		hide_secrets(a, part, of_registries || strcmp(key, "registries") == 0);
+		else
+			hide_secrets(a, part);
 	}
 }
 
@@ -69,7 +140,7 @@ struct value document_hide(struct arena *a, const struct value *document)
 {
 	struct value copy = value_copy(a, document);
 
-	hide_secrets(a, &copy, false);
+	hide_secrets(a, &copy);
 	if (value_path(&copy, "encryption.rotation") != NULL) /* It is state, not configuration. */
 		value_remove(value_get(&copy, "encryption"), "rotation");
 	return copy;
@@ -192,5 +263,67 @@ struct err *document_drop_file_keys(struct arena *a, struct value *wanted,
 			return err_new(ERR_BAD_REQUEST, "%s cannot be changed here: %s", k->name,
 				       k->reason);
 	}
+	return NULL;
+}
+
+/* ---- losses ---- */
+
+/* Replies of a master have their numbers as text. */
+static int64_t read_number(const struct value *v)
+{
+	struct value number = v != NULL && v->type == VALUE_NUMBER ? json_number(value_bytes(v))
+								   : value_int(value_integer(v));
+
+	return value_integer(&number);
+}
+
+static int64_t read_amount(const struct config_key *k, struct value v)
+{
+	int64_t ms = 0;
+
+	return k->type == KEY_DURATION && config_duration_read(&v, &ms) ? ms : read_number(&v);
+}
+
+/* `wanted` is canonical. Without the setting, each master takes its file or the default. */
+static bool lowers_key(const struct config_key *k, const struct value *wanted,
+		       const struct value *reports)
+{
+	for (size_t i = 0; i < value_member_count(reports); i++) {
+		const struct value *report = &value_member_at(reports, i)->value;
+		const struct value *from =
+			value_get(wanted, k->name) != NULL ? wanted : value_get(report, "file");
+
+		if (read_amount(k, config_value_of(from, k)) <
+		    read_amount(k, config_value_of(value_get(report, "keys"), k)))
+			return true;
+	}
+	return false;
+}
+
+struct err *document_list_losses(struct arena *a, const struct value *current,
+				 const struct value *wanted, const struct value *reports,
+				 struct value *ret)
+{
+	static const char *const limits[][2] = {
+		{ "historyRetention",
+		  "the history and the kept volumes that are older than the new historyRetention" },
+		{ "historyBytes", "the history beyond the new historyBytes" },
+	};
+	const struct value *keep = value_path(wanted, "backup.keep");
+
+	*ret = value_list();
+	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
+		const char *name = limits[i][0];
+		struct value canonical = value_object();
+
+		if (document_same(a, value_get(current, name), value_get(wanted, name)))
+			continue;
+		value_take(a, &canonical, wanted, name);
+		TRY(config_settings_check(a, &canonical));
+		if (lowers_key(config_cluster_key(BYTES_STR(name)), &canonical, reports))
+			value_append(a, ret, value_str(limits[i][1]));
+	}
+	if (keep != NULL && read_number(keep) < read_number(value_path(current, "backup.keep")))
+		value_append(a, ret, value_str("the backups beyond the new backup.keep"));
 	return NULL;
 }

@@ -35,5 +35,9 @@ struct document_entry document_find_key(struct arena *a, const struct value *cur
 struct err *document_drop_file_keys(struct arena *a, struct value *wanted,
 				    const struct value *current,
 				    const struct value *reports) MUST_CHECK;
+/* What the cluster deletes once it has `wanted` in place of `current`, as a list of texts. */
+struct err *document_list_losses(struct arena *a, const struct value *current,
+				 const struct value *wanted, const struct value *reports,
+				 struct value *ret) MUST_CHECK;
 
 #endif

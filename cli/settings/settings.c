@@ -351,9 +351,33 @@ static struct err *store_document(struct settings_run *r, const struct value *cu
 	return settings_confirm(r, of_agents);
 }
 
+/* `kubectl apply` leaves alone what a file lacks, so a user of `apply` may not expect an unset. */
+static struct err *confirm_losses(struct settings_run *r, const struct value *current,
+				  const struct value *wanted)
+{
+	const struct value names = document_changes(r->a, current, wanted);
+	scoped_buf text = { 0 };
+	struct value losses;
+
+	VALUE_FOR(name, strcmp(call_verb(r->call), "apply") == 0 ? &names : NULL) {
+		if (value_get_key(wanted, value_bytes(name)) == NULL)
+			buf_printf(&text, "%s%s",
+				   text.len > 0 ? ", " : "this unsets what the document lacks: ",
+				   value_cstr(r->a, name));
+	}
+	TRY(document_list_losses(r->a, current, wanted, &r->reports, &losses));
+	VALUE_FOR(loss, &losses)
+		buf_printf(&text, "%sthis deletes %s", text.len > 0 ? "; " : "",
+			   value_cstr(r->a, loss));
+	return text.len == 0 ? NULL
+			     : confirm_destruction(r->call, arena_text(r->a, buf_bytes(&text)));
+}
+
 static struct err *store_and_tell(struct settings_run *r, const struct value *current,
 				  struct value *wanted)
 {
+	if (!call_has(r->call, "force")) /* That option has asked already. */
+		TRY(confirm_losses(r, current, wanted));
 	TRY(store_document(r, current, wanted));
 	printf("%s on %zu master%s\n", r->pending ? "stored" : "in effect", r->masters.count,
 	       r->masters.count == 1 ? "" : "s");
@@ -505,24 +529,6 @@ static struct err *keep_managed(struct settings_run *r, struct value *wanted,
 	return NULL;
 }
 
-/* `kubectl apply` leaves alone what a file lacks, so a user may not expect this. */
-static struct err *confirm_unset(struct settings_run *r, const struct value *current,
-				 const struct value *wanted)
-{
-	const struct value names = document_changes(r->a, current, wanted);
-	scoped_buf list = { 0 };
-
-	VALUE_FOR(name, &names) {
-		if (value_get_key(wanted, value_bytes(name)) == NULL)
-			buf_printf(&list, "%s%s", list.len > 0 ? ", " : "", value_cstr(r->a, name));
-	}
-	if (list.len == 0)
-		return NULL;
-	return confirm_destruction(
-		r->call,
-		arena_printf(r->a, "this unsets what the document lacks: %.*s", BYTES_ARGS(list)));
-}
-
 /* Also `diff`. */
 static struct err *apply_document(struct settings_run *r, struct value *settings, char **args)
 {
@@ -542,7 +548,7 @@ static struct err *apply_document(struct settings_run *r, struct value *settings
 	if (differs && call_has(r->call, "dry-run"))
 		return NULL;
 	if (differs)
-		return confirm_unset(r, &current, &wanted) ?: store_and_tell(r, &current, &wanted);
+		return store_and_tell(r, &current, &wanted);
 	printf("nothing to change\n");
 	return settings_confirm(r, false);
 }

@@ -62,14 +62,15 @@ static struct err *write_archive(int fd, const struct value *files)
 	return e;
 }
 
-static struct err *confirm_file_name(struct arena *a, const char *path)
+/* Who types `support status` expects to read something. */
+static struct err *check_file_name(const char *path)
 {
 	for (const struct command *c = commands; c->name != NULL; c++) {
 		if (c->run != run_support && strcmp(command_last_word(c), path) == 0)
-			return terminal_confirm_or_warn(arena_printf(
-				a,
-				"'%s' is no subcommand here: this writes an archive of that name",
-				path));
+			return err_new(ERR_BAD_REQUEST,
+				       "'%s' is no subcommand here; for an archive of that name, "
+				       "write './%s'",
+				       path, path);
 	}
 	return NULL;
 }
@@ -84,7 +85,7 @@ struct err *run_support(struct call *call)
 
 	if (access(path, F_OK) == 0) /* Before the long part. */
 		return err_errno(EEXIST, "cannot create '%s'", path);
-	TRY(confirm_file_name(call->a, path));
+	TRY(check_file_name(path));
 	e = doctor_collect(call, true, &facts, &found);
 	if (e != NULL &&
 	    (value_get(&facts, "local") == NULL || value_get(&facts, "objects") != NULL))

@@ -61,14 +61,6 @@ bool terminal_is_interactive(void)
 	return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 }
 
-struct err *terminal_confirm_or_warn(const char *sentence)
-{
-	if (terminal_is_interactive())
-		return terminal_confirm(sentence);
-	progress("warning: %s", sentence);
-	return NULL;
-}
-
 bool terminal_has_color(int fd)
 {
 	return isatty(fd) && (getenv("NO_COLOR") ?: "")[0] == '\0';

@@ -11,10 +11,8 @@ void progress_slowly(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /* Prints the sentence and asks whether to continue. CANCELED: the answer is not yes. */
 struct err *terminal_confirm(const char *sentence) MUST_CHECK;
 bool terminal_is_interactive(void); /* Standard input and standard error are terminals. */
-/* For a command line that may be a slip: asks on a terminal, and only warns a script. */
-struct err *terminal_confirm_or_warn(const char *sentence) MUST_CHECK;
-bool terminal_has_color(int fd); /* It is a terminal, and NO_COLOR is not set. */
-size_t terminal_columns(void);   /* Of standard output; 0: that is no terminal. */
+bool terminal_has_color(int fd);    /* It is a terminal, and NO_COLOR is not set. */
+size_t terminal_columns(void);      /* Of standard output; 0: that is no terminal. */
 /* A copy with '?' for each control character. */
 const char *terminal_printable(struct arena *a, const char *text);
 struct err *terminal_flush(void) MUST_CHECK; /* Fails if any output was lost. */

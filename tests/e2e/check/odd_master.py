@@ -344,7 +344,7 @@ def s3_bucket():
 
     objects, peer = {}, HttpPeer("s3", answer).listen()
     os.environ.update(AWS_ACCESS_KEY_ID="key", AWS_SECRET_ACCESS_KEY="secret")
-    done = lab.run_command("backup", "configure", "--on", "--keep", "1", "--s3", "s3://b", "--s3-endpoint", peer.url)
+    done = lab.run_command("backup", "configure", "--on", "--keep", "1", "--yes", "--s3", "s3://b", "--s3-endpoint", peer.url)
     assert done.returncode == 0, done.stderr
     exercise(peer, lambda: lab.run_command("backup", "now").returncode == 0, contents=6, most=14, share=0.7)
     assert any(key.endswith(".full") for key in objects.copy())

@@ -142,7 +142,7 @@ class Cluster(Lab, Api):
             if self.is_running(pid):
                 os.kill(pid, signal.SIGKILL)
         self.pids = {}
-        self.run("lab", "down", "--purge")
+        self.run("lab", "down", "--purge", "--yes")
 
     def start(self):
         self.connection.close()

@@ -41,7 +41,7 @@ class Lab:
 
     def down(self):
         """Removes the directory too. Also after a failed `up`."""
-        subprocess.run([self.tripod, "lab", "down", "--purge", "--cluster", self.dir], capture_output=True, check=False, timeout=COMMAND_S)
+        subprocess.run([self.tripod, "lab", "down", "--purge", "--yes", "--cluster", self.dir], capture_output=True, check=False, timeout=COMMAND_S)
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def pid_of(self, daemon):

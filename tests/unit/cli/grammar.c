@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of commands: parsing, released forms, help and completion. No command is run. */
+/* The table of commands: parsing, help and completion. No command is run. */
 #include "cli/grammar/grammar.h"
 
 #include "tests/lib/test.h"
@@ -22,13 +22,13 @@ static char **split_words(struct arena *a, const char *text)
 	return words;
 }
 
-/* The command, its given options and its arguments; "?" if it asks first. Or "!" and the error. */
+/* The command, its given options and its arguments. Or "!" and the error. */
 static const char *read_line(struct arena *a, const char *text)
 {
 	struct line l = line_split(a, split_words(a, text));
 	const struct command *c = NULL;
 	struct call call;
-	scoped_err struct err *e = aliases_apply(&l) ?: line_command(&l, &c);
+	scoped_err struct err *e = line_command(&l, &c);
 
 	if (e == NULL && (l.wants_help || c->run == NULL))
 		return arena_printf(a, "help of %s", c->name);
@@ -37,7 +37,7 @@ static const char *read_line(struct arena *a, const char *text)
 		CHECK_INT(e->code, ERR_BAD_REQUEST);
 		return arena_printf(a, "!%s", e->message);
 	}
-	text = arena_printf(a, "%s%s:", l.question != NULL ? "?" : "", c->name);
+	text = arena_printf(a, "%s:", c->name);
 	for (const struct command_option *o = c->options; o->name != NULL; o++) {
 		const char *value = call_text(&call, o->name);
 
@@ -68,7 +68,7 @@ static void check_lines(const char *const rows[][2], size_t count)
 	}
 }
 
-TEST(grammar, present_forms)
+TEST(grammar, lines_are_read_or_refused)
 {
 	static const char *const rows[][2] = {
 		{ "get -Awojson pods -c x",
@@ -93,7 +93,6 @@ TEST(grammar, present_forms)
 		{ "status --kubeconfig=x", "status: cluster=x" },
 		{ "cluster export f --kubeconfig x", "cluster export: cluster=x f" },
 		{ "cluster import --kubeconfig x", "cluster import: kubeconfig=x" },
-		{ "import --kubeconfig x", "cluster import: kubeconfig=x" },
 		{ "undo a/b --cluster test --kubeconfig x", "!options '--kubeconfig' and" },
 		{ "status --kubeconfig x -c y", "!options '--kubeconfig' and" },
 		{ "init --kubeconfig x", "!unknown option '--kubeconfig'" },
@@ -115,7 +114,7 @@ TEST(grammar, present_forms)
 		{ "machines move m", "!'move' is no subcommand; choose from" },
 		{ "volumes merge", "!'merge' is no subcommand; choose from" },
 		{ "cluster discover", "!'discover' is no subcommand; choose from" },
-		{ "lab up --dir x", "!unknown option '--dir'; did you mean '--cluster'?" },
+		{ "lab up --dir x", "!unknown option '--dir'" },
 		{ "join --tokn=secret", "!unknown option '--tokn'; did you mean '--token'?" },
 		{ "agent -c f --restart", "!unknown option '--restart'" },
 		{ "agent --debug", "!option '--config' is required" },
@@ -135,68 +134,28 @@ TEST(grammar, present_forms)
 	check_lines(rows, ARRAY_SIZE(rows));
 }
 
-TEST(grammar, released_forms_keep_their_meaning)
+TEST(grammar, a_word_that_reads_is_never_the_argument_of_a_verb_that_writes)
 {
 	static const char *const rows[][2] = {
-		{ "user list", "?user create: list" },
-		{ "user create -d x", "?user create: cluster=x create" },
-		{ "user anna --g a --d x", "user create: group=a, anna" },
-		{ "backup save", "?backup save: save" },
-		{ "backup restore --config f", "?backup save: cluster=f restore" },
-		{ "backup status -c d", "?backup save: cluster=d status" },
-		{ "backup status --cluster d", "backup status: cluster=d" },
-		{ "backup status -o json", "backup status: output=json" },
-		{ "backup a.db", "backup save: a.db" },
-		{ "backup --b s list", "backup list: series=s" },
-		{ "export status", "?cluster export: status" },
-		{ "dashboard", "?dashboard login:" },
-		{ "dashboard --role view", "dashboard login: cluster-role=view" },
-		{ "address m=1 --w w=2", "address update: witness=w=2 m=1" },
-		{ "restore s --conf f --t 2m", "backup restore: at=120000ms config=f s" },
-		{ "restore s --config- d", "backup restore: config-dir=d s" },
-		{ "restore s --s3- x", "!unknown option '--s3-'" },
-		{ "recover -c f", "cluster recover: config=f" },
-		{ "import -v --k f", "cluster import: kubeconfig=f verbose=" },
-		{ "pki -d d", "certs init: pki-dir=d" },
-		{ "pki --node n --a a --o o", "certs issue-node: address=a out=o n" },
-		{ "pki --witness f --out o", "certs issue-witness: out=o f" },
-		{ "pki --witness f --out o --node n", "!unknown option '--node'" },
-		{ "up -dx --hi -1 --event-ttl 5",
-		  "lab up: cluster=x revision-retention=-1 event-ttl=5" },
-		{ "up --h", "!unknown option '--h'" },
-		{ "up --he", "help of lab up" },
-		{ "down --p", "lab down: cluster=/var/lib/tripod/up purge=" },
-		{ "fault slow-disk m --delay 7", "lab fault: delay=7 slow-disk m" },
-		{ "drill --t 5", "lab drill: timeout=5000" },
-		{ "init --cluster c", "init: cluster-name=c" },
-		{ "upgrade --wait 2", "upgrade: timeout=2000" },
+		{ "backup status", "backup status:" },
+		{ "backup status -c d", "backup status: cluster=d" },
+		{ "user list", "user list:" },
+		{ "backup show", "!'show' is no subcommand" },
+		{ "backup ./a.db", "!'./a.db' is no subcommand" },
+		{ "user anna", "!'anna' is no subcommand" },
+		{ "address show", "!'show' is no subcommand" },
+		{ "export status", "!unknown command 'export'" },
+		{ "dashboard", "help of dashboard" },
+		{ "address", "help of address" },
 		{ "upgrade status", "upgrade status:" },
 		{ "upgrade a.tar.gz status", "upgrade: a.tar.gz status" },
-		{ "token --role x --config d", "token list: cluster=d" },
-		{ "token -d x --config-dir y", "!options '--dir' and '--config-dir' exclude" },
-		{ "status -c f -d x", "status: cluster=f" },
-		{ "certs --force --quiet 1s", "certs status: unused-for=1000" },
-		{ "names", "names list:" },
+		{ "volumes", "volumes list:" },
+		{ "volumes -n shop", "volumes list: namespace=shop" },
+		{ "volumes --help", "help of volumes" },
 		{ "settings", "settings list:" },
-		{ "encryption", "encryption status:" },
-		{ "version --short x", "version:" },
 	};
 
 	check_lines(rows, ARRAY_SIZE(rows));
-}
-
-TEST(grammar, released_lines_keep_their_default_cluster)
-{
-	static const char *const lines[] = { "undo a b", "backup f", "backup save f", "token list",
-					     "status -c f" };
-	scoped_arena a = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
-		struct line l = line_split(&a, split_words(&a, lines[i]));
-
-		CHECK_OK(aliases_apply(&l));
-		CHECK_INT(l.prefers_lab, i < 2);
-	}
 }
 
 TEST(grammar, commands_for_this_machine_need_an_installation)
@@ -221,25 +180,6 @@ TEST(grammar, commands_for_this_machine_need_an_installation)
 	}
 }
 
-/* With any verb or argument, since some options belong to one of them only. */
-static bool is_known(struct arena *a, const char *command, const char *option)
-{
-	for (const struct command *c = commands; c->name != NULL; c++) {
-		const char *verb =
-			c == commands ? "" : arena_printf(a, " %s", command_last_word(c));
-		const char *node = strcmp(command, "pki") == 0 && strcmp(option, "out") == 0
-					   ? " --node=n"
-					   : "";
-		const char *got =
-			read_line(a, arena_printf(a, "%s%s%s --%s=1", command, verb, node, option));
-
-		if (strstr(got, "!unknown") == NULL && strstr(got, "' is no") == NULL &&
-		    strstr(got, "help of") == NULL)
-			return true;
-	}
-	return false;
-}
-
 TEST(grammar, whatever_destroys_takes_yes_and_is_no_correction)
 {
 	scoped_arena a = { 0 };
@@ -250,8 +190,8 @@ TEST(grammar, whatever_destroys_takes_yes_and_is_no_correction)
 
 		for (const struct command_option *o = c->options; o->name != NULL; o++)
 			destroys |= o->loss != NULL;
-		if (destroys != (command_option(c, "yes") != NULL))
-			test_fail(__FILE__, __LINE__, "%s: its marks and --yes disagree", c->name);
+		if (destroys && command_option(c, "yes") == NULL)
+			test_fail(__FILE__, __LINE__, "%s destroys, but lacks --yes", c->name);
 		if (c->harm != HARM_NONE)
 			CHECK(strstr(answer, arena_printf(&a, "mean '%s'", command_last_word(c))) ==
 			      NULL);
@@ -284,23 +224,6 @@ TEST(grammar, a_call_names_what_it_destroys)
 	}
 }
 
-TEST(grammar, every_released_option_is_known)
-{
-	static const char *const rows[][2] = {
-#define KEPT(...)
-#define MOVED(...)
-#define RENAMED(...)
-#define RELEASED(command, options) { command, options },
-#include "cli/grammar/aliases.tbl"
-	};
-	scoped_arena a = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		for (char **o = split_words(&a, rows[i][1]); *o != NULL && **o != '\0'; o++)
-			CHECK_STR(is_known(&a, rows[i][0], *o) ? "" : *o, "");
-	}
-}
-
 TEST(grammar, examples_are_valid_and_help_fits_80_columns)
 {
 	for (const struct command *c = commands; c->name != NULL; c++) {
@@ -321,7 +244,7 @@ TEST(grammar, examples_are_valid_and_help_fits_80_columns)
 	}
 }
 
-/* A sibling verb or a released abbreviation with the same name could swallow the next word. */
+/* A sibling verb with the same name could swallow the next word. */
 TEST(grammar, every_option_is_split_by_its_own_type)
 {
 	scoped_arena a = { 0 };
@@ -332,7 +255,6 @@ TEST(grammar, every_option_is_split_by_its_own_type)
 				&a,
 				split_words(&a, arena_printf(&a, "%s y --%s x", c->name, o->name)));
 
-			CHECK_OK(aliases_apply(&l));
 			CHECK(line_option(&l, o->name) != NULL);
 			CHECK_INT(line_option(&l, o->name)->value == NULL, o->type == OPTION_FLAG);
 		}

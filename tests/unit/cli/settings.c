@@ -34,6 +34,73 @@ TEST(settings, a_document_has_no_secret_and_gets_all_back)
 	CHECK(value_equal(&a, &shown, current));
 }
 
+TEST(settings, of_registries_only_what_is_known_to_be_open_is_shown)
+{
+	static const char *const rows[][2] = {
+		{ "{configs: {r: {Auth: {Password: XX}}}}", "{configs: {r: (hidden)}}" },
+		{ "{configs: {r: {password: XX}}}", "{configs: {r: (hidden)}}" },
+		{ "{configs: {r: XX}}", "{configs: {r: (hidden)}}" },
+		{ "{configs: {r: {'password=XX': b}}}", "{configs: {r: (hidden)}}" },
+		{ "{configs: {'u:XX@r': {}}}", "{configs: (hidden)}" },
+		{ "{Configs: {r: {auth: {password: XX}}}}", "(hidden)" },
+		{ "{auths: {r: {auth: XX}}}", "{auths: (hidden)}" },
+		{ "{configs: {r: {tls: {Key_PEM: XX}}}}", "{configs: {r: {tls: (hidden)}}}" },
+		{ "{configs: {r: {tls: {ca_pem: a, cert_pem: PRIVATE KEY XX}}}}",
+		  "{configs: {r: {tls: {ca_pem: a, cert_pem: (hidden)}}}}" },
+		{ "{mirrors: {r: {endpoint: [m, 'm?token=XX'], rewrite: {'a?': b}}, s: null}}",
+		  "{mirrors: {r: {endpoint: [m, (hidden)], rewrite: {'a?': b}}, s: null}}" },
+		{ "{mirrors: {r: {endpoint: [{token: XX}]}}}",
+		  "{mirrors: {r: {endpoint: [(hidden)]}}}" },
+		{ "{share_images: all, proxy: {url: 'http://p:1', no_proxy: [a]}}",
+		  "{share_images: all, proxy: {url: 'http://p:1', no_proxy: [a]}}" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const struct value *stored =
+			parse_yaml(&a, arena_printf(&a, "registries: %s", rows[i][0]));
+		struct value shown = document_hide(&a, stored);
+
+		CHECK_STR(document_text(&a, value_get(&shown, "registries")),
+			  document_text(&a, parse_yaml(&a, rows[i][1])));
+		CHECK_OK(document_reveal(&a, &shown, stored));
+		CHECK(value_equal(&a, &shown, stored));
+	}
+}
+
+TEST(settings, only_a_lower_limit_is_a_loss)
+{
+	static const struct {
+		const char *current, *wanted, *in_effect, *file;
+		size_t losses;
+	} rows[] = {
+		{ "", "historyRetention: 0", "historyRetention: 24h", "", 1 },
+		{ "", "historyRetention: 1d", "historyRetention: 24h", "", 0 },
+		{ "", "historyRetention: 2d", "historyRetention: 24h", "", 0 },
+		{ "historyRetention: 72h", "", "historyRetention: 72h", "historyRetention: 24h",
+		  1 },
+		{ "historyRetention: 1h", "", "historyRetention: 1h", "historyRetention: 24h", 0 },
+		{ "", "historyBytes: 2Mi", "", "", 1 },
+		{ "", "historyBytes: 1Gi", "", "", 0 },
+		{ "backup: {keep: 7}", "backup: {keep: 6}, historyBytes: 2Mi", "", "", 2 },
+		{ "backup: {keep: 7}", "backup: {keep: 10}", "", "", 0 },
+		{ "", "backup: {keep: 1}, eventTTL: 1s", "", "", 0 },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const char *reports = arena_printf(&a, "{m: {keys: {%s}, file: {%s}}}",
+						   rows[i].in_effect, rows[i].file);
+		struct value losses;
+
+		CHECK_OK(document_list_losses(
+			&a, parse_yaml(&a, arena_printf(&a, "{%s}", rows[i].current)),
+			parse_yaml(&a, arena_printf(&a, "{%s}", rows[i].wanted)),
+			parse_yaml(&a, reports), &losses));
+		CHECK_INT(value_count(&losses), rows[i].losses);
+	}
+}
+
 TEST(settings, a_hidden_secret_stays_with_its_name_and_server)
 {
 	static const char *const refused[] = { HOOKS(HOOK("a", "other", "(hidden)")),

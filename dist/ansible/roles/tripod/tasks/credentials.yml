@@ -8,7 +8,7 @@
 
 # A cluster without backups has none.
 - name: Read the recovery key
-  ansible.builtin.command: "{{ tripod_program }} backup key"
+  ansible.builtin.command: "{{ tripod_program }} backup key --cluster=/etc/tripod"
   register: tripod_recovery_key
   changed_when: false
   failed_when: tripod_recovery_key.rc != 0 and 'no recovery key' not in tripod_recovery_key.stderr

@@ -14,6 +14,7 @@
           - "{{ tripod_program }}"
           - token
           - create
+          - --cluster=/etc/tripod
           - --role={{ 'master' if inventory_hostname in groups.tripod_masters else 'node' }}
           - --ttl=1h
           - --description=Ansible, for {{ inventory_hostname }}
@@ -38,7 +39,7 @@
 
   always:
     - name: Revoke the token
-      ansible.builtin.command: "{{ tripod_program }} token revoke {{ tripod_token.split('.')[0] }}"
+      ansible.builtin.command: "{{ tripod_program }} token revoke --cluster=/etc/tripod {{ tripod_token.split('.')[0] }}"
       delegate_to: "{{ tripod_first }}"
       changed_when: true
       throttle: 1
