@@ -13,20 +13,21 @@
 #include "base/mem.h"
 #include "base/os/program.h"
 
-#define RELEASES       "/opt/tripod"
-#define SITE_PLUGINS   "/opt/cni/bin"
-#define SYSTEM_PLUGINS "/usr/lib/cni"
-#define SYSTEM_ZONES   "/usr/share/zoneinfo"
+#define RELEASES         "/opt/tripod"
+#define SITE_PLUGINS     "/opt/cni/bin"
+#define SYSTEM_PLUGINS   "/usr/lib/cni"
+#define PACKAGE_PROGRAMS "/usr/libexec/tripod" /* dist/deb-runc */
+#define SYSTEM_ZONES     "/usr/share/zoneinfo"
 
 /* NULL without a release. */
 static char *cni_path, *own_zones, *own_ca_file;
 static bool is_client;
 
 /* PATH, since these programs also run each other. A master that restarts itself has it already. */
-static void prefer_programs(const char *root)
+static void prefer_programs(const char *dir)
 {
 	const char *before = getenv("PATH") ?: PROGRAM_SYSTEM_PATH;
-	scoped_free char *first = mem_printf("%s/libexec:", root);
+	scoped_free char *first = mem_printf("%s:", dir);
 	scoped_free char *path = mem_printf("%s%s", first, before);
 
 	if (strncmp(before, first, strlen(first)) != 0)
@@ -86,10 +87,14 @@ void release_init(void)
 	if (is_client_directory(root)) {
 		is_client = true;
 	} else if (is_installed_release(root)) {
+		scoped_free char *programs = mem_printf("%s/libexec", root);
+
 		cni_path = mem_printf(SITE_PLUGINS ":%s/libexec/cni:" SYSTEM_PLUGINS, root);
 		own_zones = mem_printf("%s/share/zoneinfo", root);
-		prefer_programs(root);
+		prefer_programs(programs);
 	} else {
+		if (strcmp(root, "/usr") == 0 && has_marker(PACKAGE_PROGRAMS, "runc"))
+			prefer_programs(PACKAGE_PROGRAMS);
 		return;
 	}
 	own_ca_file = mem_printf("%s/share/ca-certificates.crt", root);

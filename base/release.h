@@ -10,7 +10,8 @@
 
 /*
  * Looks for a release around this program. If there is one, its programs come first in PATH, and names
- * are resolved without NSS modules. Call it once, before there are threads; the others from any thread.
+ * are resolved without NSS modules. The runc of the Debian package comes first too.
+ * Call it once, before there are threads; the others from any thread.
  */
 void release_init(void);
 

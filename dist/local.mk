@@ -1,5 +1,5 @@
 # dist: what is installed beside the programs, and packages.
-EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md package.json quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/tripod-master.service.in dist/tripod-agent.service.in
+EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md package.json quickstart examples dist/deb dist/deb-runc dist/dependencies dist/deb-scripts dist/image dist/packages dist/tripod-master.service.in dist/tripod-agent.service.in
 EXTRA_DIST += install.sh dist/release dist/release-tree dist/release-contents dist/openrc-service dist/logrotate dist/tripod.spec
 EXTRA_DIST += dist/components.py dist/repositories dist/sbom dist/security-check dist/sign dist/client dist/ansible
 EXTRA_DIST += dist/archive dist/debian-root dist/inputs.lock dist/lib dist/lock

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: reads what crun_suits_step needs to know. What cannot be read speaks against crun. */
+/* io: reads what choice_step.c needs to know. What cannot be read speaks against that program. */
 #include "agent/runtime/cgroup.h"
 #include "agent/runtime/choice.h"
 #include "base/os/processes.h"
@@ -7,9 +7,9 @@
 
 #define VERSION_MS 60000
 
-static const char *read_version_text(struct arena *a)
+static const char *read_version_text(struct arena *a, const char *program)
 {
-	const char *const argv[] = { "crun", "--version", NULL };
+	const char *const argv[] = { program, "--version", NULL };
 	scoped_buf text = { 0 };
 	scoped_err struct err *e = program_run(
 		(struct program){ argv, .streams = PROGRAM_QUIET, .timeout_ms = VERSION_MS }, &text,
@@ -25,7 +25,14 @@ bool crun_suits_machine(void)
 	scoped_err struct err *e = cgroup_layout_read(&cgroups);
 
 	return crun_suits_step(
-		&(struct crun_facts){ .version_text = read_version_text(&a),
+		&(struct crun_facts){ .version_text = read_version_text(&a, "crun"),
 				      .cgroup_v2 = e == NULL && cgroups.v2,
 				      .in_user_namespace = processes_in_user_namespace() });
+}
+
+bool crun_yields_on_machine(void)
+{
+	scoped_arena a = { 0 };
+
+	return crun_yields_step(read_version_text(&a, "crun"), read_version_text(&a, "runc"));
 }

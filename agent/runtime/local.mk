@@ -5,6 +5,7 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/apparmor/apparmor.h \
 	agent/runtime/apparmor/apparmor_choice.c \
 	agent/runtime/apparmor/apparmor_host.c \
+	agent/runtime/advisories.tbl \
 	agent/runtime/bundle_id.c \
 	agent/runtime/bundle_id.h \
 	agent/runtime/cgroup.c \

@@ -392,6 +392,9 @@ static struct err *link_handler(const struct runtime_oci *r, const struct runtim
 	const char *link = arena_printf(&a, "%s/handler", c->bundle);
 	const char *target = c->sandbox->handler[0] != '\0' ? script : r->program;
 
+	/* The script stays, since running containers of crun need it. */
+	if (r->for_crun != NULL && runtime_handler_is_crun(r, c->sandbox->handler))
+		target = r->for_crun;
 	if (symlink(target, link) != 0 && errno != EEXIST)
 		return err_errno(errno, "cannot make %s", link);
 	return NULL;

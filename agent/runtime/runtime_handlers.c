@@ -145,6 +145,11 @@ bool runtime_handler_is_gvisor(const struct runtime_oci *r, const char *name)
 	return strcmp(basename(name_program(r, name) ?: ""), "runsc") == 0;
 }
 
+bool runtime_handler_is_crun(const struct runtime_oci *r, const char *name)
+{
+	return strcmp(name_program(r, name) ?: "", "crun") == 0;
+}
+
 /* Returns NULL if `program` is not the script of a handler. */
 static const char *name_handler(const char *program)
 {

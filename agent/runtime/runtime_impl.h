@@ -18,6 +18,7 @@ struct runtime_oci {
 	char *wrapped;    /* What that script runs; NULL without it. */
 	const char *crun; /* `program` or `wrapped`, if it is run by the next; else NULL. */
 	struct read_only_program read_only;
+	char *for_crun; /* The path of runc, if it takes the place of crun (choice.h); else NULL. */
 	char *conmon;
 	char *root;
 	char *pause;
@@ -79,6 +80,8 @@ struct err *runtime_handler_prepare(struct runtime_oci *r,
 struct err *runtime_write_script(const struct runtime_oci *r, const char *path, const char *name,
 				 const char *program) MUST_CHECK;
 bool runtime_has_hybrid_cgroups(const struct runtime_oci *r);
+/* By that name; a path is the choice of the administrator. */
+bool runtime_handler_is_crun(const struct runtime_oci *r, const char *name);
 bool runtime_handler_is_gvisor(const struct runtime_oci *r, const char *name);
 /* The OCI runtime of a container; the result may be `path`. */
 const char *runtime_program_of(const struct runtime_oci *r, const char *bundle,

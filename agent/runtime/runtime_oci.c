@@ -20,9 +20,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#define LOG_COMPONENT "runtime"
+#include "agent/runtime/choice.h"
 #include "agent/runtime/runtime_adapter.h"
 #include "agent/runtime/runtime_impl.h"
 #include "base/os/directory.h"
+#include "base/log.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 
@@ -557,6 +560,7 @@ static void oci_free(struct runtime *base)
 	read_only_program_deinit(&r->read_only);
 	free(r->program);
 	free(r->wrapped);
+	free(r->for_crun);
 	free(r->conmon);
 	free(r->root);
 	free(r->pause);
@@ -639,7 +643,16 @@ static struct err *prepare_crun(struct runtime_oci *r)
 
 static struct err *open_runtime(struct runtime_oci *r, const struct runtime_oci_config *config)
 {
-	TRY(find_program(config->program, &r->program));
+	const char *program = config->program;
+
+	if (crun_yields_on_machine())
+		TRY(find_program("runc", &r->for_crun));
+	if (r->for_crun != NULL && strcmp(program, "crun") == 0) {
+		log_info("using runc, since this machine has no crun without known ways out of a "
+			 "container");
+		program = r->for_crun;
+	}
+	TRY(find_program(program, &r->program));
 	TRY(find_program(config->conmon, &r->conmon));
 	TRY(read_version(r->program, &r->version));
 	TRY(cgroup_layout_read(&r->cgroups));

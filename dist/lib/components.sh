@@ -101,6 +101,22 @@ download_components() { # ARCHITECTURE DIRECTORY
 	mv -T "$new" "$2"
 }
 
+# For dist/deb-runc.
+download_runc() { # ARCHITECTURE DIRECTORY
+	local new=$2.new rows
+
+	rows=$(locked_rows "$1" runtime | grep -E "^$1 runtime ($(IFS='|' && echo "${release_runc_packages[*]}")) ") ||
+		die "dist/inputs.lock has no runc for $1"
+	rm -rf "$new"
+	say "downloading runc for $1"
+	fetch_all_locked "$new" <<<"$rows"
+	choose_architecture "$1"
+	with_sources=yes private_setup "$(cut -d ' ' -f 5 <<<"${rows%%$'\n'*}")"
+	download_copyrights "$new/copyright" "$new"/*.deb
+	rm -rf "$private/lists" "$private/cache"
+	mv -T "$new" "$2"
+}
+
 # It may downgrade packages, so it is only for a root of dist/debian-root.
 install_toolchain() {
 	local rows
