@@ -115,4 +115,6 @@ base_libbase_a_SOURCES = \
 	base/stable_hash.h \
 	base/url.c \
 	base/url.h \
-	base/uuid.c
+	base/uuid.c \
+	base/versions.c \
+	base/versions.h

@@ -5,7 +5,7 @@
  *   tell the other masters -> the leader marks the endpoint as terminating -> nodes change their rules
  *
  * kube-apiserver removes its endpoint itself. Here only the leader writes the endpoints, and would put it back.
- * If the leader does not react, as one of an earlier release, the stop continues.
+ * If the leader does not react, the stop continues.
  */
 #define LOG_COMPONENT "master"
 #include "master/withdrawal.h"

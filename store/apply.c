@@ -415,7 +415,7 @@ static bool is_urgent(const Tripod__Log__Command *c)
 	return !needs_keys(c) || c->body_case == TRIPOD__LOG__COMMAND__BODY_KEY_CHANGE;
 }
 
-/* During an idle period the keys of members differ. Only a leader of an earlier version would use them. */
+/* During an idle period the keys of members differ. */
 static void apply_command(struct machine *m, uint64_t term, const Tripod__Log__Command *c)
 {
 	enum request_seen seen =

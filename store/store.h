@@ -443,12 +443,10 @@ struct store_member {
 	char version[48];
 	char settings[200];
 	bool voter;
-	bool reachable;       /* Connected to this member; a witness must also answer. */
-	bool has_diverged;    /* Not reachable, since its log contradicts that of this leader. */
-	bool disk_full;       /* Of other members, only the leader knows it. */
-	bool witness;         /* It has no URLs for clients. */
-	bool accepts_witness; /* False: it runs an earlier version, or has not described itself. */
-	bool accepts_encryption;       /* Likewise. */
+	bool reachable;    /* Connected to this member; a witness must also answer. */
+	bool has_diverged; /* Not reachable, since its log contradicts that of this leader. */
+	bool disk_full;    /* Of other members, only the leader knows it. */
+	bool witness;      /* It has no URLs for clients. */
 	uint32_t rewritten_generation; /* Its files hold nothing of an earlier key_generation. */
 	struct store_report reported;
 };

@@ -282,7 +282,7 @@ static void publish_member_info(struct store *s)
 	    (now < s->maintenance.member_info_ms && !encryption_needs_entry(s) &&
 	     (known == NULL || known->rewritten_generation >= s->encryption.rewritten)))
 		return;
-	if (known != NULL && known->accepts_encryption && !encryption_needs_entry(s) &&
+	if (known != NULL && !encryption_needs_entry(s) &&
 	    known->rewritten_generation >= s->encryption.rewritten &&
 	    strcmp(known->name, s->config.name) == 0 && strcmp(known->api_url, api_url) == 0 &&
 	    strcmp(known->version, s->config.version) == 0 &&

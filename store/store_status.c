@@ -93,8 +93,6 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 		to->reported.certificate_expires_s = s->witness.files.expires_s;
 	if (info == NULL)
 		return;
-	to->accepts_witness = info->accepts_witness;
-	to->accepts_encryption = info->accepts_encryption;
 	to->rewritten_generation = info->rewritten_generation;
 	copy_first(to->peer_url, sizeof(to->peer_url), info->n_peer_url, info->peer_url);
 	copy_first(to->client_url, sizeof(to->client_url), info->n_client_url, info->client_url);

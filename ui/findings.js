@@ -63,7 +63,6 @@ function drawPlace(place, resource, all) {
 		resource === "pods" && [" (", h("a", { href: `${objectAddress(kind, namespace, name)}/logs` }, "logs"), ")"]];
 }
 
-// Masters of earlier releases send no `resources`.
 function drawPlaces({ where, places, resources = [] }, all) {
 	return places > 0 && [where.slice(0, NAMED).map((place, i) => [i > 0 && ", ", drawPlace(place, resources[i], all)]),
 		places > NAMED && ` and ${places - NAMED} more`, ": "];

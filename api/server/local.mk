@@ -176,8 +176,6 @@ api_server_librest_a_SOURCES = \
 	api/server/join/join_service.h \
 	api/server/orders/orders.c \
 	api/server/orders/orders.h \
-	api/server/orders/progress_adapter.c \
-	api/server/orders/progress_adapter.h \
 	api/server/orders/service.c \
 	api/server/orders/service.h \
 	api/server/state/backup_report.c \

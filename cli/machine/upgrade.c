@@ -14,6 +14,7 @@
 
 #include "api/server/orders/service.h"
 #include "base/os/program.h"
+#include "base/versions.h"
 #include "cli/client/etcd_lock.h"
 #include "cli/host/options.h"
 #include "daemon/client/query.h"
@@ -49,6 +50,7 @@ static struct err *check_versions(const struct query *q)
 			i < q->count ? q->masters[i].answer->self : q->others[i - q->count];
 		const char *theirs = m->version;
 
+		TRY(version_check_peer(m->name, theirs));
 		if (!upgrade_is_distant(theirs, tripod_version))
 			continue;
 		return err_new(
@@ -60,7 +62,7 @@ static struct err *check_versions(const struct query *q)
 	return NULL;
 }
 
-/* Older masters and witnesses have no plan to tell. */
+/* A witness has no plan to tell. */
 static struct err *check_plan(struct masters *m, const char *path, const ProtobufCMessage *get,
 			      const ProtobufCMessageDescriptor *reply)
 {

@@ -113,8 +113,7 @@ static struct err *update_address(const struct renewal *r, const struct request_
 	if (e != NULL && e->code != ERR_UNAVAILABLE && e->code != ERR_TIMEOUT)
 		err_free(update_identity(r, to, changed));
 	if (e == NULL && node_certificate_lacks(r->pki, r->node, r->address))
-		return err_new(ERR_UNIMPLEMENTED,
-			       "the master at %s cannot certify another address: upgrade it",
+		return err_new(ERR_PROTOCOL, "the master at %s has not certified the new address",
 			       to->address.text);
 	return e;
 }

@@ -91,7 +91,6 @@ static bool is_tested(const struct examination *x, const struct value *machine)
 static void ask_for_facts(const struct examination *x, struct value *machines)
 {
 	struct request_job *jobs = arena_alloc(x->a, machines->len * sizeof(*jobs));
-	/* An agent of an earlier release ignores `passive`. */
 	const bool is_brief = x->depth == HEALTH_WATCH || x->is_passive;
 
 	for (size_t i = 0; i < value_item_count(machines); i++)

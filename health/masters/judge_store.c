@@ -7,7 +7,7 @@
 #define STORE_RESUMES_BYTES (72 << 20)
 #define QUOTA_ADVICE        "delete objects, or run 'tripod settings set quotaBytes BYTES'"
 
-/* A master of an earlier release reports only this metric. */
+/* The metric also counts, since only a leader knows of the full disks of other members. */
 static bool has_full_disk(const struct value *m)
 {
 	const struct value *free_bytes = value_path(m, "metrics.tripod_store_disk_free_bytes");

@@ -126,7 +126,6 @@ static struct err *propose_generation(struct round *r)
 	Tripod__Log__KeyChange *change;
 	struct err *e;
 
-	TRY(encryption_check_members(&r->status));
 	TRY(check_root(r));
 	TRY(check_key_file(r));
 	e = vault_make(r->k->vault, r->ring, &r->order, r->a, &change);
@@ -221,19 +220,6 @@ static bool begin_round(struct encryption_keeper *k, const struct store_status *
 	return true;
 }
 
-/* The members of a new cluster describe themselves a moment after its first election. */
-static bool waits_for_members(struct encryption_keeper *k, const struct store_status *st)
-{
-	if (k->first_ready_ms == 0)
-		k->first_ready_ms = system_monotonic_ms();
-	if (st->key_generation != 0 || system_monotonic_ms() >= k->first_ready_ms + ROUND_MS)
-		return false;
-	for (size_t i = 0; i < st->member_count; i++)
-		if (st->members[i].id != st->member_id && st->members[i].version[0] == '\0')
-			return true;
-	return false;
-}
-
 void encryption_keeper_update(struct encryption_keeper *k)
 {
 	scoped_arena a = { 0 };
@@ -243,8 +229,6 @@ void encryption_keeper_update(struct encryption_keeper *k)
 	/* A ring that is newer than the settings that are read next would be undone. */
 	store_status_get(k->store, &r.status);
 	if (!r.status.ready || r.status.key_generation != (r.ring != NULL ? r.ring->generation : 0))
-		return;
-	if (waits_for_members(k, &r.status))
 		return;
 	urcu_memb_register_thread();
 	stored = store_get_now(k->store, BYTES_STR(CLUSTER_SETTINGS_KEY), NULL);

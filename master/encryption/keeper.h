@@ -21,7 +21,6 @@ struct encryption_keeper {
 	uint64_t term;
 	bool was_by_default;
 	uint64_t next_round_ms;
-	uint64_t first_ready_ms; /* When the store first was; 0: not yet. */
 };
 
 /* Before the store's loop runs. */

@@ -3,7 +3,7 @@
 #ifndef MASTER_ROLLOUT_ARGUMENTS_H
 #define MASTER_ROLLOUT_ARGUMENTS_H
 
-#include "api/server/orders/progress_adapter.h"
+#include "api/server/orders/orders.h"
 
 /* Arguments of REBOOT. The first three are DONE with the boot id. */
 #define REBOOT_ASK_ABLE     "able"
@@ -16,10 +16,7 @@
 #define RESTART_ASK_PENDING "pending" /* NEEDLESS if there are none. */
 #define RESTART_MEMBER      "member"
 #define RESTART_AGENT       "agent"
-/*
- * Restarts the agent with the settings that it had before RESTART_AGENT; NEEDLESS if that changed none.
- * A worker of an earlier release takes it for a question, so success has the step REVERTED.
- */
+/* Restarts the agent with the settings that it had before RESTART_AGENT; NEEDLESS if that changed none. */
 #define RESTART_REVERT "revert"
 
 /*
@@ -28,8 +25,7 @@
  *   argument   "judge"                 "judging"  "keep on trial 1", or "return on trial 1: WHY"
  *   trial                1
  *
- * A verdict names the trial, so it does not apply to the next trial after a power cut. A worker of
- * an earlier release ignores the argument, and such a leader neither sets nor changes it.
+ * A verdict names the trial, so it does not apply to the next trial after a power cut.
  */
 #define TRIAL_JUDGE   "judge"
 #define TRIAL_JUDGING "judging"

@@ -2,8 +2,8 @@
 /*
  * step: converts between a plan and its stored messages.
  *
- * The messages are older than some stages. Such a stage is stored as one from which an earlier
- * release continues safely, and the phase of the turn refines it:
+ * Leaders of two releases read these messages during an upgrade, so their form must not change. They
+ * have fewer stages than a plan, and the phase of the turn refines them:
  *
  *   stage       upgrade                           reboot               restart
  *   CHANGING    PREPARED with the action INSTALL  REBOOTING            RESTARTING
@@ -12,9 +12,9 @@
  *   RECOVERING                                    RETURNING, phase
  *   REVERTING                                                          RESTARTING, phase
  *
- * An earlier release changes the stages and leaves the turn as it was. So the stages decide whose
- * turn it is, and a stored turn that does not fit them is dropped. Whatever the message says, the
- * plan has only stages of its kind, and no machine but that of the turn is past STAGE_PENDING.
+ * The stages decide whose turn it is, and a stored turn that does not fit them is dropped. Whatever
+ * the message says, the plan has only stages of its kind, and no machine but that of the turn is
+ * past STAGE_PENDING.
  */
 #include "master/rollout/formats.h"
 
@@ -63,7 +63,6 @@ static const struct code reboot_stages[] = {
 	{ STAGE_LISTED, REBOOT_STAGE(LISTED) },        { STAGE_NEEDLESS, REBOOT_STAGE(NEEDLESS) },
 	{ STAGE_SKIPPED, REBOOT_STAGE(SKIPPED) },      { STAGE_UNKNOWN, -1 },
 };
-/* To a release without restarts all of these are final, so it reboots nothing. */
 static const struct code restart_stages[] = {
 	{ STAGE_ASKING, REBOOT_STAGE(RESTART_NEW) },
 	{ STAGE_PENDING, REBOOT_STAGE(RESTART_PENDING) },

@@ -112,7 +112,7 @@ enum gate_verdict gate_judge(struct step *s, struct rollout_machine *m, const ch
 {
 	enum rollout_wait wait;
 
-	/* The user's choice, or a leader of an earlier release has begun this turn. */
+	/* The user's choice. */
 	if (!s->plan->turn.is_examined)
 		return GATE_OPEN;
 	*ret_why = describe_doubt(s, &wait);

@@ -143,7 +143,7 @@ bool step_has_answer(struct step *s, struct rollout_machine *m, const Tripod__V1
 	else if (!step_is_up(s, m) && step_has_waited(s, WAIT_RECONNECT))
 		give_up_asking(s, m, "it is not ready");
 	else if (step_has_waited(s, WAIT_ANSWER))
-		give_up_asking(s, m, "it does not answer, and may run an older release");
+		give_up_asking(s, m, "it does not answer");
 	return false;
 }
 

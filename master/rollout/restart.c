@@ -172,8 +172,6 @@ static const char *describe_reversion(struct arena *a, const Tripod__V1__Order *
 		return "its agent has no earlier settings to return to";
 	if (o->state != ORDER(DONE))
 		return arena_printf(a, "its agent keeps the new settings: %s", o->message);
-	if (order_progress(o).step != ORDER_STEP(REVERTED))
-		return "its agent keeps the new settings, since its Tripod is older";
 	return "its agent has returned to its earlier settings";
 }
 

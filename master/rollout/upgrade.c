@@ -5,9 +5,7 @@
  *   ASKING (CHECK) -> PREPARING (PREPARE) -> PENDING -> CHANGING (INSTALL) <-> VERIFYING -> DONE
  *
  * One master takes a backup before the first turn. In its turn a machine runs the release on trial,
- * and asks for a verdict (arguments.h): with new findings it returns to the old release. A worker
- * of an earlier release keeps the new one without asking. Its machine is verified afterwards, and
- * can then only stop the plan.
+ * and asks for a verdict (arguments.h): with new findings it returns to the old release.
  */
 #include "api/server/orders/orders.h"
 #include "master/rollout/stages.h"
@@ -57,13 +55,12 @@ static bool follow_order(struct step *s, struct rollout_machine *m, const Tripod
 
 void upgrade_ask(struct step *s, struct rollout_machine *m)
 {
-	static const char silence[] =
-		"does not answer the upgrade, probably since its Tripod is older: upgrade it there";
+	static const char silence[] = "does not answer the upgrade: see its log";
 	const Tripod__V1__Order *o = step_need_order(s, name_order(m, ACTION(CHECK)));
 	const bool has_failed_before = m == s->plan->turn.machine;
 
 	if (o->state == ORDER(GIVEN) && is_overdue(s, o, WAIT_ANSWER)) {
-		/* An older master is not passed over: as the leader it would not continue the plan. */
+		/* A master is not passed over: as the leader it might not continue the plan. */
 		if (m->member[0] != '\0' && !m->is_witness)
 			step_fail(s, m, silence);
 		else

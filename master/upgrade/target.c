@@ -2,9 +2,8 @@
 /* step: see target.h. */
 #include "master/upgrade/target.h"
 
-#include <stdio.h>
-
 #include "base/limits.h"
+#include "base/versions.h"
 #include "net/tls/file_signature.h"
 
 #define ARCHIVES_MAX   4
@@ -20,12 +19,6 @@ static bool is_name(const char *text)
 		strspn(text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz.+-");
 
 	return len > 0 && len <= NAME_BYTES_MAX && text[len] == '\0';
-}
-
-static bool parse_version(const char *text, unsigned ret[3])
-{
-	return text[0] >= '0' && text[0] <= '9' &&
-	       sscanf(text, "%9u.%9u.%9u", &ret[0], &ret[1], &ret[2]) == 3;
 }
 
 static struct err *check_archive(const Tripod__V1__Archive *a, const char *version)
@@ -51,13 +44,12 @@ struct err *upgrade_check_target(const Tripod__V1__UpgradeTarget *t)
 
 	if (t == NULL || t->n_archive == 0 || t->n_archive > ARCHIVES_MAX)
 		return err_new(ERR_BAD_REQUEST, "an upgrade needs 1 to %d archives", ARCHIVES_MAX);
-	if (!is_name(t->version) || !parse_version(t->version, numbers))
+	if (!is_name(t->version) || !version_parse(t->version, numbers))
 		return err_new(ERR_BAD_REQUEST, "the release has no valid version");
-	/* Its install.sh would refuse to end the trial, after the daemons have restarted with it. */
-	if (numbers[0] == 0 && numbers[1] < 2)
+	if (version_is_too_old(t->version))
 		return err_new(ERR_PRECONDITION,
-			       "a cluster cannot be taken to %s, which knows no trials: run the "
-			       "install.sh of that release on each machine",
+			       "a cluster cannot go back to %s, which is too old to work with this "
+			       "release",
 			       t->version);
 	if (t->timeout_s == 0 || t->timeout_s > TIMEOUT_S_MAX)
 		return err_new(ERR_BAD_REQUEST, "the timeout must be between 1s and 24h");
@@ -75,15 +67,12 @@ struct err *upgrade_check_target(const Tripod__V1__UpgradeTarget *t)
 /* The old program decides, and cannot know which minor version will be the last before X.0. */
 static bool is_followed_by(const unsigned a[3], const unsigned b[3])
 {
-	/* No archive of 0.2 was published, so 0.3 is tested with the builds of 0.1 too. */
-	if (a[0] == 0 && a[1] == 1 && b[0] == 0 && b[1] == 3)
-		return true;
 	if (a[0] == b[0])
 		return b[1] == a[1] || b[1] == a[1] + 1;
 	return b[0] == a[0] + 1 && b[1] == 0;
 }
 
-/* In a name VERSION-tYYYYMMDDhhmmss-HASH of dist/release-tree. NULL for earlier releases, which have none. */
+/* In a name VERSION-tYYYYMMDDhhmmss-HASH of dist/release-tree. NULL if it has none, as a bare version. */
 static const char *find_commit_time(const char *release)
 {
 	for (const char *p = strstr(release, "-t"); p != NULL; p = strstr(p + 1, "-t")) {
@@ -116,7 +105,7 @@ bool upgrade_is_distant(const char *from, const char *to)
 {
 	unsigned old[3], new[3];
 
-	return parse_version(from, old) && parse_version(to, new) && !is_followed_by(old, new) &&
+	return version_parse(from, old) && version_parse(to, new) && !is_followed_by(old, new) &&
 	       !is_followed_by(new, old);
 }
 
@@ -125,7 +114,7 @@ struct err *upgrade_check_versions(const char *from, const char *to, bool allow_
 	unsigned old[3], new[3];
 	int order;
 
-	if (!parse_version(from, old) || !parse_version(to, new))
+	if (!version_parse(from, old) || !version_parse(to, new))
 		return err_new(ERR_CONFLICT, "cannot compare the versions %s and %s", from, to);
 	if (upgrade_is_distant(from, to))
 		return err_new(ERR_CONFLICT,

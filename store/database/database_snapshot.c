@@ -260,15 +260,6 @@ static struct err *install_copy(struct database *db, struct sql *from, struct da
 	return NULL;
 }
 
-/* The pages of an earlier version's snapshot need space for their checksums. */
-static struct err *open_copy(struct database *db, const struct database_install *in,
-			     struct sql *ret)
-{
-	if (db->sql.vfs->has_checksums && !in->machine->without_keys)
-		TRY(database_add_checksums(in->path, db->vfs));
-	return sql_open(in->path, db->vfs, SQLITE_OPEN_READWRITE, ret);
-}
-
 struct err *database_install_run(struct database *db, struct database_install *in)
 {
 	struct sql from = { 0 };
@@ -277,7 +268,8 @@ struct err *database_install_run(struct database *db, struct database_install *i
 	if (is_canceled(&in->canceled))
 		return err_new(ERR_CANCELED, "the store is being closed");
 	progress_unwatched_begin(); /* SQLite's check makes no calls. */
-	e = open_copy(db, in, &from) ?: install_copy(db, &from, in);
+	e = sql_open(in->path, db->vfs, SQLITE_OPEN_READWRITE, &from)
+		    ?: install_copy(db, &from, in);
 	progress_unwatched_end();
 	sql_close(&from, false);
 	return e != NULL ? err_wrap(e, "snapshot %s", in->path) : NULL;

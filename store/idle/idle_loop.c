@@ -186,9 +186,6 @@ void idle_tick(struct store *s)
 	else if (r->held != NULL)
 		idle_send(s, store_peer_by_id(s, s->leader), TRIPOD__PEER__IDLE__TYPE__HELD,
 			  r->held->number);
-	/* After a downgrade, a new member could not apply a log with Begin from its first entry. */
-	if (!s->failed && r->steps > 1 && wal_first(s->wal) == 1)
-		raft_loop_drop_log(s);
 }
 
 bool idle_leave(struct store *s)

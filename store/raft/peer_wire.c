@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "proto/out/tripod/peer.pb-c.h"
+#include "base/versions.h"
 
 #define MAGIC          "TRIPOD"
 #define MAGIC_BYTES    6
@@ -159,6 +160,7 @@ struct err *peer_wire_hello_check(struct bytes bytes, const char *cluster,
 	if (strcmp(hello->name, identity->name) != 0)
 		return err_new(ERR_FORBIDDEN, "Hello of '%.64s' with the certificate of '%s'",
 			       hello->name, identity->name);
+	TRY(version_check_peer(identity->name, hello->version));
 	if (hello->witness != identity->witness)
 		return err_new(ERR_FORBIDDEN, "Hello of a %s with the certificate of a %s",
 			       hello->witness ? "witness" : "master",

@@ -624,22 +624,6 @@ void raft_loop_compact_before(struct store *s, uint64_t first)
 		wal_remove_prefix(s->wal, raft_core_first(s->core));
 }
 
-void raft_loop_drop_log(struct store *s)
-{
-	const struct state_meta *meta = state_meta(s->state);
-	const struct raft_marker m = { s->applied, meta->applied_term, meta->conf_index,
-				       blob_bytes(meta->conf) };
-
-	if (m.index != raft_core_last(s->core) || m.index != raft_core_last_stored(s->core) ||
-	    m.index <= raft_core_marker(s->core) || raft_snapshot_needed(s) < m.index ||
-	    s->snapshot_in != NULL || !wal_fits(s->wal, 0, 1))
-		return;
-	if (state_durable_index(s->state) < m.index)
-		state_make_durable(s->state);
-	else if (compact_core(s, &m, 0))
-		wal_reset(s->wal, m.index);
-}
-
 /* ---- end of the loop iteration ---- */
 
 void raft_loop_pace(struct store *s)

@@ -14,7 +14,6 @@ struct store_peer;
 #define RECENT_HASHES 2048
 
 struct peer_checks {
-	bool sends_reports; /* Earlier versions do not. */
 	struct peer_knowledge known;
 	uint64_t hash_index; /* Of a hash that is still to be compared; 0 = none. */
 	uint32_t hash;
@@ -83,7 +82,7 @@ struct log_point points_find(struct store *s, uint64_t index);
 struct err *standing_open(struct store *s) MUST_CHECK;
 /* After the replay of the log. CORRUPT: the Raft id is that of another member. */
 struct err *standing_check_own_id(const struct store *s) MUST_CHECK;
-/* The same for a peer, since earlier versions do not check themselves. */
+/* The same for a peer. */
 bool standing_refuses_id(struct store *s, const struct store_peer *p, uint64_t raft_id);
 void standing_describe(struct store *s, const struct store_peer *p, Tripod__Peer__History *ret);
 void standing_receive(struct store *s, struct store_peer *p, const Tripod__Peer__History *h);

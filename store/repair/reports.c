@@ -57,12 +57,8 @@ void reports_peer_up(struct store_peer *p, uint64_t raft_id, const Tripod__Peer_
 {
 	if (p->raft_id != raft_id)
 		p->checks = (struct peer_checks){ 0 };
-	p->checks.sends_reports = hello->sends_reports;
 	p->checks.has_history = false;
-	/* An earlier version does not say what its log has. */
-	p->checks.history =
-		(struct peer_history){ .match = hello->compares_history ? HISTORY_UNASKED
-									: HISTORY_UNPROVEN };
+	p->checks.history = (struct peer_history){ .match = HISTORY_UNASKED };
 	snprintf(p->checks.address, sizeof(p->checks.address), "%s", hello->address);
 }
 
@@ -76,7 +72,7 @@ static struct err *open_doubt(struct store *s)
 	s->checks.first_term = s->meta.term;
 	TRY(disk_find_file(s->disk, STORE_LOST_FILE, is_lost, &is_lost));
 	TRY(disk_find_file(s->disk, STORE_DOUBT_FILE, is_new, &doubts));
-	if (!doubts) /* An earlier version removes only one of the files. */
+	if (!doubts) /* Earlier formats could leave the other file behind. */
 		return is_lost ? s->disk->ops->unlink(s->disk, STORE_LOST_FILE) : NULL;
 	s->checks.doubt = is_lost ? DOUBT_LOST : DOUBT_AWAITS_MAJORITY;
 	log_warn(
@@ -167,16 +163,6 @@ static void note_log(const struct store *s, struct store_peer *p, struct log_end
 	p->checks.known.log_end = end;
 }
 
-/* Of an earlier version, a heartbeat that follows all committed entries has to do for a report. */
-static void note_heartbeat(const struct store *s, struct store_peer *p, const struct raft_rpc *rpc)
-{
-	if (!p->checks.sends_reports && rpc->append.count == 0 &&
-	    rpc->append.prev_index >= raft_core_leader_commit(s->core) &&
-	    rpc->append.prev_index >= rpc->append.commit)
-		note_log(s, p, (struct log_end){ rpc->append.prev_term, rpc->append.prev_index },
-			 rpc->term);
-}
-
 bool reports_admit(struct store *s, const struct raft_rpc *rpc)
 {
 	struct store_peer *p = store_peer_by_id(s, rpc->peer);
@@ -186,13 +172,9 @@ bool reports_admit(struct store *s, const struct raft_rpc *rpc)
 		return false;
 	if (!store_doubts_log(s))
 		return true;
-	if (rpc->type == RAFT_RPC_APPEND)
-		note_heartbeat(s, p, rpc);
 	if (rpc->type != RAFT_RPC_VOTE)
 		return rpc->type != RAFT_RPC_TIMEOUT_NOW;
 	end = (struct log_end){ rpc->vote.last_term, rpc->vote.last_index };
-	if (!p->checks.sends_reports)
-		note_log(s, p, end, 0);
 	return is_complete(s, end);
 }
 
@@ -423,7 +405,7 @@ static void send_report(struct store *s, struct store_peer *p, bool wants_answer
 
 void reports_ask(struct store *s, struct store_peer *p)
 {
-	if (s->core != NULL && p->checks.sends_reports)
+	if (s->core != NULL)
 		send_report(s, p, true);
 }
 
@@ -437,8 +419,7 @@ void reports_announce_leader(struct store *s)
 
 static bool compares_state(const struct store *s, const struct store_peer *p)
 {
-	return p->up && p->checks.sends_reports && !p->witness && !s->config.witness &&
-	       !standing_contradicts(p);
+	return p->up && !p->witness && !s->config.witness && !standing_contradicts(p);
 }
 
 static void send_reports(struct store *s, bool wants_answer)

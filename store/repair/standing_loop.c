@@ -64,7 +64,7 @@ static bool replaces_committed(const struct store *s, uint64_t index, uint64_t t
 	return own != 0 && own != term;
 }
 
-/* libraft would end the process. This is all that shows of the history of an earlier version. */
+/* libraft would end the process. */
 static bool contradicts_log(const struct store *s, const struct raft_rpc *rpc)
 {
 	if (rpc->type == RAFT_RPC_INSTALL)

@@ -47,7 +47,7 @@ void node_start(struct cluster_node *n)
 	struct agent_config config = { .clock = &n->clock.clock,
 				       .name = n->name,
 				       .keys = &n->keys,
-				       .version = "0.1.0",
+				       .version = "0.3.0",
 				       .kubernetes_version = "v1.36.0",
 				       .tls = n->tls,
 				       .masters = masters,

@@ -68,7 +68,7 @@ static struct err *reboot_machine(struct order_worker *w, const char *command)
 		return err_new(ERR_UNAVAILABLE, "the reboot command has failed with status %d: %s",
 			       status, arena_text(w->a, buf_bytes(&output)));
 	for (;; request_pause(POLL_MS)) {
-		struct err *e = order_report_request(w, REBOOT_REQUESTED);
+		struct err *e = order_report_request(w, "rebooting");
 
 		if (e != NULL && e->code == ERR_NOT_FOUND) /* The order was withdrawn. */
 			return e;

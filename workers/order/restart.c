@@ -68,7 +68,7 @@ static struct err *restart_daemon(struct order_worker *w, const char *dir)
 	if (!has_asked(w) && mknod(file, S_IFREG | 0600, 0) != 0 && errno != EEXIST)
 		return err_errno(errno, "cannot create %s", file);
 	for (; access(file, F_OK) == 0; request_pause(POLL_MS)) {
-		struct err *e = order_report_request(w, RESTART_REQUESTED);
+		struct err *e = order_report_request(w, "restarting");
 
 		if (e != NULL && e->code == ERR_NOT_FOUND) {
 			unlink(file);
@@ -103,7 +103,7 @@ static struct err *revert_agent(struct order_worker *w, const char *dir)
 	}
 	TRY(e);
 	TRY(restart_daemon(w, dir));
-	w->order->message = (char *)RESTART_REVERTED;
+	w->order->message = (char *)"reverted";
 	w->progress.step = ORDER_STEP(REVERTED);
 	return NULL;
 }

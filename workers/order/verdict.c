@@ -2,9 +2,7 @@
 /*
  * io: reports the trial once a second, and reads the order's argument in each reply.
  *
- * Without a verdict the machine goes back: the new release may be what has cut it off. Only if the
- * masters answer and no leader takes up the question, they are of a release that gives no verdicts,
- * and the checks of the trial must do.
+ * Without a verdict the machine goes back: the new release may be what has cut it off.
  */
 #include "workers/order/verdict.h"
 
@@ -12,9 +10,8 @@
 #include "daemon/client/request.h"
 #include "master/rollout/arguments.h"
 
-#define POLL_MS     1000
-#define IGNORED_MAX 60  /* Replies, of which each has needed a leader. */
-#define SLACK_S     300 /* Beyond the leader's own limit, for an examination and an election. */
+#define POLL_MS 1000
+#define SLACK_S 300 /* Beyond the leader's own limit, for an examination and an election. */
 
 /* *ret_argument stays as it is if no master answers. NOT_FOUND: the order was withdrawn. */
 static struct err *report_trial(struct order_worker *w, struct arena *a, long trial,
@@ -26,7 +23,7 @@ static struct err *report_trial(struct order_worker *w, struct arena *a, long tr
 
 	report.id = w->order->id;
 	report.state = w->order->state;
-	report.message = arena_printf(a, TRIAL_MESSAGE "%ld", trial);
+	report.message = arena_printf(a, "on trial %ld", trial);
 	progress.trial = (uint32_t)trial;
 	report.progress = &progress;
 	e = order_call(w, "Report", &report.base, a, &reply);
@@ -44,9 +41,8 @@ struct err *verdict_await(struct order_worker *w, long trial)
 	const char *go_back = arena_printf(w->a, TRIAL_RETURN "%ld: ", trial);
 	const uint64_t limit_s = (uint64_t)w->order->target->timeout_s + SLACK_S;
 	const uint64_t deadline_ms = system_monotonic_ms() + limit_s * 1000;
-	unsigned ignored = 0;
 
-	if (w->order->argument[0] == '\0')
+	if (w->order->argument[0] == '\0') /* The user has chosen to ignore findings. */
 		return NULL;
 	for (; system_monotonic_ms() < deadline_ms; request_pause(POLL_MS)) {
 		const char *argument = "";
@@ -57,8 +53,6 @@ struct err *verdict_await(struct order_worker *w, long trial)
 			return NULL;
 		if (bytes_has_prefix(BYTES_STR(argument), BYTES_STR(go_back)))
 			return err_new(ERR_CONFLICT, "%s", argument + strlen(go_back));
-		if (strcmp(argument, TRIAL_JUDGE) == 0 && ++ignored >= IGNORED_MAX)
-			return NULL;
 	}
 	return err_new(ERR_TIMEOUT, "no leader has judged its trial within %llu s",
 		       (unsigned long long)limit_s);

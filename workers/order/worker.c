@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "agent/node/session/masters_file.h"
-#include "api/server/orders/progress_adapter.h"
+#include "api/server/orders/orders.h"
 #include "api/server/orders/service.h"
 #include "base/address.h"
 #include "base/cause/cause.h"

@@ -224,7 +224,7 @@ static void update_masters(struct session *s, const Tripod__V1__ClusterView *vie
 	err_free(e);
 }
 
-/* 0: the master has not read its files yet, or is of an earlier version. */
+/* 0: the master has not read its files yet. */
 static void follow_ca(struct session *s, uint64_t ca)
 {
 	if (s->ca == NULL || ca == 0 || ca == atomic_load(s->ca))

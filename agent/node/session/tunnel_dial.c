@@ -23,8 +23,7 @@ static struct err *describe_failure(const struct tunnel_dial *d, const struct er
 		return err_copy(e);
 	if (d->status == NODE_TUNNEL_MISDIRECTED)
 		return err_new(ERR_UNAVAILABLE, "%s leads to another master", to);
-	return err_new(ERR_UNAVAILABLE, "%s has answered with status %d%s", to, d->status,
-		       d->status == 403 ? ", as a version without tunnels does" : "");
+	return err_new(ERR_UNAVAILABLE, "%s has answered with status %d", to, d->status);
 }
 
 static void on_done(struct http_request *http, const struct err *e)
@@ -32,9 +31,7 @@ static void on_done(struct http_request *http, const struct err *e)
 	struct tunnel_dial *d = container_of(http, struct tunnel_dial, http);
 	scoped_err struct err *failure = NULL;
 
-	/* Another master answers 403 if its version has no tunnels. */
-	if (e == NULL && d->repeats > 0 &&
-	    (d->status == NODE_TUNNEL_MISDIRECTED || d->status == 403)) {
+	if (e == NULL && d->repeats > 0 && d->status == NODE_TUNNEL_MISDIRECTED) {
 		d->repeats--;
 		failure = send_request(d);
 	} else {

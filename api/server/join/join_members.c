@@ -28,11 +28,8 @@ static struct err *check_name(const struct store_status *st, const char *name, b
 	return NULL;
 }
 
-struct err *join_check_master(const struct store_status *st, const char *name, bool accepts_witness)
+struct err *join_check_master(const struct store_status *st, const char *name)
 {
-	if (!accepts_witness && store_master_count(st) < st->member_count)
-		return err_new(ERR_CONFLICT, "the cluster has a witness, with which the version on "
-					     "this machine does not work: upgrade it first");
 	return check_name(st, name, false);
 }
 
@@ -52,11 +49,6 @@ struct err *join_check_witness(const struct store_status *st, const char *name)
 				       "remove it first, or replace it with '--name %s' while it "
 				       "is down",
 				       m->name, m->name);
-		if (!m->witness && !m->accepts_witness)
-			return err_new(ERR_CONFLICT,
-				       "master '%s' runs a version that does not work with a "
-				       "witness: upgrade all masters first",
-				       m->name);
 		masters += !m->witness;
 	}
 	return masters >= 2 ? NULL

@@ -5,9 +5,7 @@
 
 #include "store/store.h"
 
-/* `accepts_witness`: the machine's version works with one. */
-struct err *join_check_master(const struct store_status *st, const char *name,
-			      bool accepts_witness) MUST_CHECK;
+struct err *join_check_master(const struct store_status *st, const char *name) MUST_CHECK;
 struct err *join_check_witness(const struct store_status *st, const char *name) MUST_CHECK;
 
 #endif

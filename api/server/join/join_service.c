@@ -145,23 +145,13 @@ static bool is_machine_name(const char *name)
 	return len > 0 && len <= MACHINE_NAME_MAX && before != '.' && before != '-';
 }
 
-static struct err *check_encryption(const struct store_status *st,
-				    const Tripod__V1__AdmitRequest *m)
-{
-	if (st->key_generation == 0 || m->accepts_encryption)
-		return NULL;
-	return err_new(ERR_CONFLICT, "the cluster has encryption at rest, which the version on "
-				     "this machine lacks: upgrade it first");
-}
-
 static struct err *check_master(const struct user *u, const struct store_status *st,
 				const Tripod__V1__AdmitRequest *m)
 {
 	if (!user_in_group(u, JOIN_GROUP_MASTER))
 		return err_new(ERR_FORBIDDEN, "this token does not admit masters: create one with "
 					      "'tripod token create --role master'");
-	TRY(check_encryption(st, m));
-	return join_check_master(st, m->name, m->accepts_witness);
+	return join_check_master(st, m->name);
 }
 
 static struct err *check_witness(const struct user *u, const struct store_status *st,
@@ -173,7 +163,6 @@ static struct err *check_witness(const struct user *u, const struct store_status
 		return err_new(ERR_FORBIDDEN,
 			       "this token does not admit a witness: create one with "
 			       "'tripod token create --role witness'");
-	TRY(check_encryption(st, m));
 	return join_check_witness(st, m->name);
 }
 

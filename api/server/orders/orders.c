@@ -2,8 +2,6 @@
 /* io: reads orders from the store's memory, and builds the transactions that change them. */
 #include "api/server/orders/orders.h"
 
-#include "api/server/orders/progress_adapter.h"
-
 #define REPORTS_MAX 500 /* A download makes up to 100 for each architecture. */
 
 void *orders_unpack(struct arena *a, const ProtobufCMessageDescriptor *type, struct bytes packed)

@@ -31,10 +31,18 @@ static inline bool order_is_open(const Tripod__V1__Order *o)
 	return o->state == TRIPOD__V1__ORDER__STATE__GIVEN ||
 	       o->state == TRIPOD__V1__ORDER__STATE__TAKEN;
 }
+
+#define ORDER_STEP(name) TRIPOD__V1__ORDER_PROGRESS__STEP__##name
+/* Borrows from the order. */
+static inline Tripod__V1__OrderProgress order_progress(const Tripod__V1__Order *o)
+{
+	return o->progress != NULL ? *o->progress
+				   : (Tripod__V1__OrderProgress)TRIPOD__V1__ORDER_PROGRESS__INIT;
+}
 /*
  * Applies a machine's report to its open order, and returns whether that has changed. Each change is a write
  * that makes the owner decide again, so their number is bounded. The end of the order always counts.
- * The order borrows message and progress, which is NULL from an earlier worker.
+ * The order borrows message and progress, which may be NULL.
  */
 bool order_take_report(Tripod__V1__Order *o, Tripod__V1__Order__State state, char *message,
 		       Tripod__V1__OrderProgress *progress);

@@ -9,6 +9,7 @@
  * agent then reconnects. At the end of the stream, requests in flight are cancelled; the session is
  * freed with the last of them.
  */
+#define LOG_COMPONENT "api"
 #include <stdatomic.h>
 
 #include "api/server/session/session.h"
@@ -20,8 +21,10 @@
 #include "api/server/session/probe_reports.h"
 #include "api/server/usage/usage.h"
 #include "base/cause/cause.h"
+#include "base/log.h"
 #include "base/metrics.h"
 #include "base/progress.h"
+#include "base/versions.h"
 #include "proto/out/tripod/agent.desc.h"
 
 METRIC_GAUGE(sessions, "tripod_agent_sessions", "Sessions of agents");
@@ -179,6 +182,14 @@ static int64_t choose_end(int64_t expires_s, int64_t now_s)
 	return expires_s == 0 ? INT64_MAX : min(expires_s, early_s);
 }
 
+static struct err *refuse_old_agent(const char *node, const char *version)
+{
+	struct err *e = version_check_peer(node, version);
+
+	log_warn("refused an agent", LOG_ERR(e));
+	return e;
+}
+
 /* Authenticates the client and compares its identity with Hello. */
 static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 {
@@ -207,6 +218,8 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 					   m->node));
 	if (strlen(m->user_agent) > USER_AGENT_MAX || !session_text_is_plain(m->user_agent, ' '))
 		return err_new(ERR_BAD_REQUEST, "user_agent is not a valid header value");
+	if (version_is_too_old(m->version))
+		return refuse_old_agent(node, m->version);
 	if (!session_table_admits(s->server->config.sessions))
 		return err_new(ERR_UNAVAILABLE,
 			       "this master does not have the bootstrap roles yet");

@@ -92,7 +92,7 @@ struct err *session_table_receive(struct session_table *t, struct bytes report,
 /* Of this master; its reports then say so. */
 void session_table_set_stopping(struct session_table *t);
 bool session_table_is_stopping(struct session_table *t);
-/* Of another master. One that is unknown may report as seldom as earlier releases do. */
+/* Of another master. One that is unknown may report at the slowest pace. */
 struct master_presence session_table_presence(struct session_table *t, const char *master,
 					      uint64_t now_ms);
 /* The master to which an agent that has sent a heartbeat is to move; "" for none. */

@@ -71,30 +71,13 @@ struct err *setting_apply_encryption(const struct setting_change *c)
 	return c->document == NULL ? NULL : setting_check_encryption(c->row, c->document);
 }
 
-struct err *encryption_check_members(const struct store_status *st)
+struct err *encryption_admit(const struct value *before, const struct value *settings)
 {
-	for (size_t i = 0; st->key_generation == 0 && i < st->member_count; i++) {
-		if (!st->members[i].accepts_encryption && st->members[i].id != st->member_id)
-			return err_new(ERR_CONFLICT,
-				       "'%s' has not yet run a release with encryption at rest: "
-				       "upgrade and start it, or remove it",
-				       st->members[i].name);
-	}
-	return NULL;
-}
-
-struct err *encryption_admit(struct arena *a, const struct store_status *st,
-			     const struct value *before, const struct value *settings)
-{
-	const struct value *old = value_get(before, ENCRYPTION_SETTING),
-			   *new = value_get(settings, ENCRYPTION_SETTING);
-
-	if (new == NULL && old != NULL)
+	if (value_get(settings, ENCRYPTION_SETTING) == NULL &&
+	    value_get(before, ENCRYPTION_SETTING) != NULL)
 		return SETTING_ERROR(
 			"encryption cannot be unset: use 'tripod encryption off' or 'on'");
-	if (new == NULL || (old != NULL && value_equal(a, old, new)))
-		return NULL;
-	return encryption_check_members(st);
+	return NULL;
 }
 
 struct value encryption_list_members(struct arena *a, const struct store_status *st)

@@ -30,11 +30,8 @@ struct err *encryption_plan_make(struct arena *a, const struct value *document,
 				 struct encryption_plan *ret) MUST_CHECK;
 /* A document for Secrets alone. `secret` has 32 bytes; empty: they are not encrypted. */
 struct value encryption_document(struct arena *a, struct bytes secret);
-/* CONFLICT, with the name of a member that could not read encrypted data. */
-struct err *encryption_check_members(const struct store_status *st) MUST_CHECK;
 /* Whether the settings may change like this. */
-struct err *encryption_admit(struct arena *a, const struct store_status *st,
-			     const struct value *before, const struct value *settings) MUST_CHECK;
+struct err *encryption_admit(const struct value *before, const struct value *settings) MUST_CHECK;
 /* A list of {name, witness, reachable, rewritten}; the last is a generation. */
 struct value encryption_list_members(struct arena *a, const struct store_status *st);
 

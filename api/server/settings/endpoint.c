@@ -84,7 +84,7 @@ static struct err *write_settings(struct settings_call *c, const struct value *b
 	    !value_true(value_get(&body, "dryRun")))
 		return conflict_error();
 	TRY(cluster_settings_admit(r->a, before, value_get(&body, "settings")));
-	TRY(encryption_admit(r->a, &c->status, before, value_get(&body, "settings")));
+	TRY(encryption_admit(before, value_get(&body, "settings")));
 	TRY(settings_commit(r, before, revision, &body));
 	if (value_true(value_get(&body, "dryRun"))) {
 		end_call(r, &body, NULL);
@@ -95,26 +95,23 @@ static struct err *write_settings(struct settings_call *c, const struct value *b
 	return NULL;
 }
 
-/* {behind, older, noted, notes: {NODE: TEXT}} of the agents that have a session with this master. */
+/* {behind, noted, notes: {NODE: TEXT}} of the agents that have a session with this master. */
 static struct value describe_agents(struct arena *a, struct session_table *table)
 {
 	struct value agents = value_object(), notes = value_object();
-	int64_t behind = 0, older = 0, noted = 0;
+	int64_t behind = 0, noted = 0;
 	const char *json;
 	size_t count;
 	const uint64_t digest = session_table_settings(table, &json);
 	const struct session_entry *all = session_table_copy(table, a, &count);
 
 	for (const struct session_entry *e = all; e < all + count; e++) {
-		if (e->heard && e->settings_digest == 0)
-			older++;
-		else if (e->settings_digest != digest)
+		if (e->settings_digest != digest)
 			behind++;
 		else if (e->settings_note != NULL && noted++ < AGENT_NOTES_MAX)
 			value_set_str(a, &notes, e->name, e->settings_note);
 	}
 	value_set(a, &agents, "behind", value_int(behind));
-	value_set(a, &agents, "older", value_int(older));
 	value_set(a, &agents, "noted", value_int(noted));
 	value_set(a, &agents, "notes", notes);
 	return agents;

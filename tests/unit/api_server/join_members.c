@@ -7,8 +7,8 @@
 #include "tests/lib/test.h"
 
 /*
- * A member for each letter, which is its name: w is the witness, o has an older version, l is a
- * learner. Upper case: it is down.
+ * A member for each letter, which is its name: w is the witness, l is a learner.
+ * Upper case: it is down.
  */
 static struct store_status status_of(const char *letters)
 {
@@ -17,12 +17,10 @@ static struct store_status status_of(const char *letters)
 	for (const char *c = letters; *c != '\0'; c++) {
 		char name = (char)tolower(*c);
 
-		st.members[st.member_count++] =
-			(struct store_member){ .name = { name },
-					       .voter = name != 'l',
-					       .reachable = name == *c,
-					       .witness = name == 'w',
-					       .accepts_witness = name != 'o' && name != 'l' };
+		st.members[st.member_count++] = (struct store_member){ .name = { name },
+								       .voter = name != 'l',
+								       .reachable = name == *c,
+								       .witness = name == 'w' };
 	}
 	return st;
 }
@@ -35,7 +33,7 @@ static void check_answer(struct err *e, const char *want)
 	err_free(e);
 }
 
-TEST(join_members, one_witness_joins_two_or_more_masters_that_accept_it)
+TEST(join_members, one_witness_joins_two_or_more_masters)
 {
 	static const struct {
 		const char *members, *name, *want;
@@ -44,7 +42,6 @@ TEST(join_members, one_witness_joins_two_or_more_masters_that_accept_it)
 		{ "abC", "x", "admitted" },
 		{ "a", "x", "add a second master first" },
 		{ "al", "x", "add a second master first" },
-		{ "ao", "x", "master 'o' runs a version" },
 		{ "abw", "x", "has the witness 'w', and cannot have two" },
 		{ "abW", "x", "has the witness 'w', and cannot have two" },
 		{ "abw", "w", "has a witness 'w': choose another --name" },
@@ -60,25 +57,22 @@ TEST(join_members, one_witness_joins_two_or_more_masters_that_accept_it)
 	}
 }
 
-TEST(join_members, a_master_of_an_older_version_does_not_join_a_witness)
+TEST(join_members, a_master_takes_only_the_name_of_a_member_that_is_down)
 {
 	static const struct {
 		const char *members, *name;
-		bool accepts_witness;
 		const char *want;
 	} cases[] = {
-		{ "ab", "c", false, "admitted" },
-		{ "aw", "c", false, "upgrade it first" },
-		{ "aw", "c", true, "admitted" },
-		{ "abw", "b", true, "has a master 'b': choose another --name" },
-		{ "aBw", "b", true, "admitted" },
-		{ "abW", "w", true, "admitted" },
+		{ "ab", "c", "admitted" },
+		{ "aw", "c", "admitted" },
+		{ "abw", "b", "has a master 'b': choose another --name" },
+		{ "aBw", "b", "admitted" },
+		{ "abW", "w", "admitted" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const struct store_status st = status_of(cases[i].members);
 
-		check_answer(join_check_master(&st, cases[i].name, cases[i].accepts_witness),
-			     cases[i].want);
+		check_answer(join_check_master(&st, cases[i].name), cases[i].want);
 	}
 }

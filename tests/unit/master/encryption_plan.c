@@ -91,17 +91,14 @@ TEST(encryption_plan, refusals_name_their_cause)
 	}
 }
 
-TEST(encryption_plan, an_older_member_prevents_only_this_setting)
+TEST(encryption_plan, the_setting_cannot_be_unset)
 {
-	struct store_status st = { .member_id = 1, .members = { { 1 }, { 2 } }, .member_count = 2 };
 	struct value none = value_object(), set = value_object();
 	scoped_arena a = { 0 };
 
 	value_set(&a, &set, ENCRYPTION_SETTING, encryption_document(&a, BYTES_STR("key")));
-	CHECK_ERR(encryption_admit(&a, &st, &none, &set), ERR_CONFLICT);
-	CHECK_OK(encryption_admit(&a, &st, &none, &none));
-	CHECK_OK(encryption_admit(&a, &st, &set, &set));
-	st.members[1].accepts_encryption = true;
-	CHECK_OK(encryption_admit(&a, &st, &none, &set));
-	CHECK_ERR(encryption_admit(&a, &st, &set, &none), ERR_BAD_REQUEST);
+	CHECK_OK(encryption_admit(&none, &none));
+	CHECK_OK(encryption_admit(&none, &set));
+	CHECK_OK(encryption_admit(&set, &set));
+	CHECK_ERR(encryption_admit(&set, &none), ERR_BAD_REQUEST);
 }

@@ -7,7 +7,6 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/input/time_window.h"
 #include "api/server/orders/orders.h"
-#include "api/server/orders/progress_adapter.h"
 #include "health/finding.h"
 #include "master/rollout/examiner.h"
 #include "master/rollout/formats.h"
@@ -94,10 +93,14 @@ static const char *find_cordoned(void)
 
 static void answer_orders(Tripod__V1__Order__State state)
 {
+	Tripod__V1__OrderProgress progress = TRIPOD__V1__ORDER_PROGRESS__INIT;
+
 	CHECK(orders.n_order > 0);
+	progress.boot_id = (char *)view.node.boot_id;
 	for (size_t i = 0; i < orders.n_order; i++) {
 		orders.order[i]->state = state;
 		orders.order[i]->message = (char *)view.node.boot_id;
+		orders.order[i]->progress = arena_dup(&arena, &progress, sizeof(progress));
 	}
 	settle_plan();
 }
@@ -220,7 +223,7 @@ TEST(reboots, a_flapping_node_stops_them)
 	CHECK_STR(orders.owner, "");
 }
 
-TEST(orders, the_message_counts_only_after_an_earlier_release_has_handled_it)
+TEST(orders, only_the_progress_counts_and_not_the_message)
 {
 	Tripod__V1__OrderProgress none = TRIPOD__V1__ORDER_PROGRESS__INIT, first = none;
 	Tripod__V1__Order o = TRIPOD__V1__ORDER__INIT;
@@ -231,14 +234,10 @@ TEST(orders, the_message_counts_only_after_an_earlier_release_has_handled_it)
 	CHECK_INT(order_progress(&o).trial, 0);
 	CHECK(order_take_report(&o, ORDER(TAKEN), o.message, &first));
 	CHECK_INT(order_progress(&o).trial, 1);
-	/* An earlier master keeps the field that it does not know. */
-	o.message = (char *)"on trial 2";
-	o.reports++;
-	CHECK_INT(order_progress(&o).trial, 2);
 	CHECK(order_take_report(&o, ORDER(TAKEN), (char *)"restarting", NULL));
 	CHECK_INT(order_progress(&o).trial, 0);
 	o.action = ACTION(RESTART);
-	CHECK_INT(order_progress(&o).step, ORDER_STEP(REQUESTED));
+	CHECK_INT(order_progress(&o).step, ORDER_STEP(NONE));
 }
 
 TEST(orders, a_flood_of_reports_causes_few_writes)
@@ -791,7 +790,7 @@ TEST(reboots, a_dry_run_names_a_workload_that_would_be_down)
 	CHECK_STR(m1.message, "pods to evict: 2; StatefulSet ns/web has only one that is ready");
 }
 
-/* ---- leaders of an earlier release ---- */
+/* ---- stored turns that do not fit the stages ---- */
 
 TEST(reboots, continue_without_a_stored_turn)
 {
@@ -805,7 +804,7 @@ TEST(reboots, continue_without_a_stored_turn)
 	CHECK_STR(find_cordoned(), "n2");
 }
 
-TEST(reboots, a_stored_phase_counts_only_until_such_a_leader_makes_progress)
+TEST(reboots, a_stored_phase_counts_only_until_the_plan_makes_progress)
 {
 	drain_one_pod(POD_OF("ReplicaSet"));
 	CHECK_INT(m1.stage, REBOOT_STAGE(RETURNING));
@@ -815,7 +814,7 @@ TEST(reboots, a_stored_phase_counts_only_until_such_a_leader_makes_progress)
 	CHECK_STR(plan.message, "m1: it is not ready");
 }
 
-TEST(reboots, a_turn_that_such_a_leader_has_ended_is_dropped)
+TEST(reboots, a_turn_that_has_ended_is_dropped)
 {
 	drain_one_pod(POD_OF("ReplicaSet"));
 	m1.stage = REBOOT_STAGE(REBOOTED);
@@ -927,7 +926,6 @@ TEST(restarts, a_new_finding_reverts_the_agent_and_stops_them)
 		uint64_t waited_s;
 	} cases[] = {
 		{ ORDER(DONE), "reverted", "has returned to its earlier settings" },
-		{ ORDER(DONE), "", "keeps the new settings, since its Tripod is older" },
 		{ ORDER(NEEDLESS), "", "has no earlier settings to return to" },
 		{ ORDER(FAILED), "no space", "keeps the new settings: no space" },
 		{ ORDER(GIVEN), "", "has not returned to its earlier settings in time", 180 },

@@ -17,7 +17,7 @@
 static const char *const names[MACHINES] = { "a", "b", "w", "x", "y", "z" };
 
 /* What a machine makes of the release. SICKLY: it runs, but has a finding. */
-enum nature { SOUND, PACKAGED, OLDER, UNTRUSTING, BROKEN, HANGING, SICKLY };
+enum nature { SOUND, PACKAGED, SILENT, UNTRUSTING, BROKEN, HANGING, SICKLY };
 
 struct cluster {
 	struct arena a;
@@ -27,7 +27,6 @@ struct cluster {
 		enum nature nature;
 		unsigned off_ticks;
 		bool has_left, is_unpacked, is_on_trial, is_new;
-		bool asks_no_verdict; /* Its worker is of an earlier release. */
 		bool has_old_fault;
 		unsigned trial_ticks, trial_count;
 	} machines[MACHINES];
@@ -189,7 +188,7 @@ static void begin_trial(struct cluster *c, size_t i)
 static Tripod__V1__Order__State continue_trial(struct cluster *c, struct model *m,
 					       Tripod__V1__Order *o)
 {
-	const char *question = arena_printf(&c->a, TRIAL_MESSAGE "%u", m->trial_count);
+	Tripod__V1__OrderProgress progress = TRIPOD__V1__ORDER_PROGRESS__INIT;
 	const char *go_back = arena_printf(&c->a, TRIAL_RETURN "%u: ", m->trial_count);
 
 	m->trial_ticks++;
@@ -200,13 +199,14 @@ static Tripod__V1__Order__State continue_trial(struct cluster *c, struct model *
 		o->message = arena_printf(&c->a, "has returned (%s)", o->argument);
 		return ORDER(FAILED);
 	}
-	if (m->asks_no_verdict || o->argument[0] == '\0' ||
+	if (o->argument[0] == '\0' ||
 	    strcmp(o->argument, arena_printf(&c->a, TRIAL_KEEP "%u", m->trial_count)) == 0) {
 		m->is_on_trial = false;
 		m->is_new = true;
 		return ORDER(DONE);
 	}
-	o->message = (char *)question;
+	progress.trial = m->trial_count;
+	o->progress = arena_dup(&c->a, &progress, sizeof(progress));
 	return ORDER(TAKEN);
 }
 
@@ -249,7 +249,7 @@ static void run_tick(struct cluster *c)
 	for (size_t i = 0; i < MACHINES; i++) {
 		Tripod__V1__Order *o = orders_find_open(c->orders, names[i], i < MEMBERS);
 
-		if (o != NULL && c->machines[i].off_ticks == 0 && c->machines[i].nature != OLDER)
+		if (o != NULL && c->machines[i].off_ticks == 0 && c->machines[i].nature != SILENT)
 			o->state = o->state == ORDER(GIVEN) ? ORDER(TAKEN) : carry_out(c, i, o);
 	}
 }
@@ -299,7 +299,7 @@ TEST(rollout_upgrade, one_odd_machine_is_skipped_or_stops_the_plan)
 		const char *trials;
 	} rows[] = {
 		{ 0, SOUND, STAGE(UPGRADED), "bwaxyz" }, { 0, PACKAGED, STAGE(SKIPPED), "bwxyz" },
-		{ 4, OLDER, STAGE(SKIPPED), "bwaxz" },   { 1, OLDER, STAGE(FAILED), "" },
+		{ 4, SILENT, STAGE(SKIPPED), "bwaxz" },  { 1, SILENT, STAGE(FAILED), "" },
 		{ 5, UNTRUSTING, STAGE(FAILED), "" },    { 1, BROKEN, STAGE(FAILED), "b" },
 		{ 4, BROKEN, STAGE(FAILED), "bwaxy" },   { 3, HANGING, STAGE(FAILED), "bwax" },
 		{ 1, SICKLY, STAGE(FAILED), "b" },       { 4, SICKLY, STAGE(FAILED), "bwaxy" },
@@ -412,7 +412,7 @@ TEST(rollout_upgrade, a_master_that_flaps_stops_it)
 {
 	scoped_cluster c = start_upgrade();
 
-	c.machines[3].nature = OLDER;
+	c.machines[3].nature = SILENT;
 	for (int tick = 1; tick < TICKS_MAX && c.plan->state == PLAN(RUNNING); tick++) {
 		if (tick % 40 == 0)
 			cut_power(&c, 2, 20);
@@ -469,42 +469,8 @@ TEST(rollout_upgrade, findings_can_be_ignored)
 	check_completes(&c);
 }
 
-TEST(rollout_upgrade, an_earlier_worker_keeps_the_release_and_stops_it_until_the_repair)
-{
-	scoped_cluster c = start_upgrade();
-
-	c.machines[1] = (struct model){ SICKLY, .asks_no_verdict = true };
-	for (int attempt = 0; attempt < 2; attempt++) {
-		run_until(&c, PLAN(STOPPED));
-		CHECK_STR(c.plan->message, "b: it has a new finding: no haproxy runs");
-		CHECK_STR(c.trials, "b");
-		CHECK(send_request(&c, rollout_resume));
-	}
-	c.machines[1].nature = SOUND;
-	check_completes(&c);
-}
-
-/* Such a leader has neither turns nor verdicts. */
-TEST(rollout_upgrade, continues_at_every_step_with_what_an_earlier_release_stores)
-{
-	for (int at = 0;; at++) {
-		scoped_cluster c = start_upgrade();
-
-		c.plan->target->ignore_findings = true;
-		for (int tick = 0; tick < at; tick++)
-			run_tick(&c);
-		if (c.plan->state == PLAN(COMPLETE))
-			break;
-		c.plan->target->ignore_findings = false;
-		c.plan->turn = NULL;
-		c.plan->progress = 0;
-		check_completes(&c);
-		CHECK_STR(c.trials, "bwaxyz");
-	}
-}
-
-/* It gives the next order as soon as it finds no other, and counts only UPGRADED as done. */
-TEST(rollout_upgrade, stores_a_trial_as_an_earlier_release_would)
+/* Leaders of two releases read the plan during an upgrade. */
+TEST(rollout_upgrade, keeps_the_stored_form_of_a_trial)
 {
 	scoped_cluster c = start_upgrade();
 
@@ -569,7 +535,7 @@ TEST(rollout_upgrade, a_flapping_node_does_not_extend_the_time_for_an_answer)
 {
 	scoped_cluster c = start_upgrade();
 
-	c.machines[3].nature = OLDER;
+	c.machines[3].nature = SILENT;
 	for (int tick = 1; tick < TICKS_MAX && c.plan->state == PLAN(RUNNING); tick++) {
 		if (tick % 40 == 0)
 			cut_power(&c, 32, 20);
@@ -602,7 +568,7 @@ TEST(rollout_upgrade, a_dry_run_only_checks)
 	CHECK(c.plan->machine[5]->down);
 }
 
-TEST(rollout_upgrade, a_release_without_trials_is_refused_in_advance)
+TEST(rollout_upgrade, a_release_that_is_too_old_is_refused_in_advance)
 {
 	static uint8_t sum[32];
 	Tripod__V1__Archive archive = TRIPOD__V1__ARCHIVE__INIT, *archives[] = { &archive };
@@ -612,10 +578,10 @@ TEST(rollout_upgrade, a_release_without_trials_is_refused_in_advance)
 	archive.sha256 = archive.signature = (ProtobufCBinaryData){ sizeof(sum), sum };
 	archive.size = target.timeout_s = target.n_archive = 1;
 	target.archive = archives;
+	archive.release = (char *)"0.3.0-a";
+	target.version = (char *)"0.3.0";
+	CHECK_OK(upgrade_check_target(&target));
 	archive.release = (char *)"0.2.0-a";
 	target.version = (char *)"0.2.0";
-	CHECK_OK(upgrade_check_target(&target));
-	archive.release = (char *)"0.1.0-a";
-	target.version = (char *)"0.1.0";
 	CHECK_ERR(upgrade_check_target(&target), ERR_PRECONDITION);
 }

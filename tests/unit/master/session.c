@@ -263,15 +263,21 @@ static void want_end(struct bench *b, int status, const char *message)
 		test_fail(__FILE__, __LINE__, "\"%s\" is not in \"%s\"", message, b->message);
 }
 
-static void send_hello(struct bench *b, const char *node, const char *agent)
+static void send_hello_of(struct bench *b, const char *node, const char *agent, const char *version)
 {
 	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
 	Tripod__V1__Hello hello = TRIPOD__V1__HELLO__INIT;
 
 	hello.node = (char *)node;
 	hello.user_agent = (char *)agent;
+	hello.version = (char *)version;
 	m.hello = &hello;
 	grpc_client_send(b->call, &m.base);
+}
+
+static void send_hello(struct bench *b, const char *node, const char *agent)
+{
+	send_hello_of(b, node, agent, "0.3.0");
 }
 
 static void send_request(struct bench *b, uint64_t id, const char *method, const char *path)
@@ -423,6 +429,10 @@ TEST(agent_session, protocol_errors_end_it)
 	begin(&b);
 	send_hello(&b, "n1", "");
 	want_end(&b, 9, "Hello must be sent once");
+	client_close(&b);
+	client_open(&b, "n1");
+	send_hello_of(&b, "n1", "", "0.2.0-g1");
+	want_end(&b, 9, "n1 runs Tripod 0.2.0-g1, which is too old");
 	client_close(&b);
 	for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
 		begin(&b);

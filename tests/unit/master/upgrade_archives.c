@@ -15,7 +15,7 @@ TEST(upgrade_archives, only_a_higher_neighbouring_version_needs_no_option)
 		{ "0.2.9-a", "0.2.10-a", true, true },       { "0.9.5-a", "0.10.0-a", true, true },
 		{ "0.2.1-a", "0.2.0-b", false, true },       { "0.3.0-a", "0.2.7-a", false, true },
 		{ "0.2.0-g1-a", "0.2.0-g2-b", false, true }, { "0.2.0-a", "0.4.0-a", false, false },
-		{ "0.1.0-a", "0.3.0-a", true, true },        { "0.1.0-a", "0.4.0-a", false, false },
+		{ "0.1.0-a", "0.3.0-a", false, false },      { "0.1.0-a", "0.4.0-a", false, false },
 		{ "0.4.0-a", "0.2.0-a", false, false },      { "0.2.0-a", "1.2.1-a", false, false },
 		{ "0.9.3-a", "1.0.0-a", true, true },        { "1.0.2-a", "0.9.3-a", false, true },
 		{ "0.9.3-a", "1.1.0-a", false, false },      { "0.9.3-a", "2.0.0-a", false, false },
@@ -64,17 +64,17 @@ TEST(upgrade_archives, builds_of_one_version_are_ordered_by_commit_time)
 
 TEST(upgrade_archives, a_release_is_one_directory_of_its_version)
 {
-	static const char *const refused[] = { "",          "..",       "0.2.1-a/../x",
-					       "0.2.1-a b", "0.2.10-a", "0.2.1" };
+	static const char *const refused[] = { "",          "..",       "0.3.1-a/../x",
+					       "0.3.1-a b", "0.3.10-a", "0.3.1" };
 	Tripod__V1__Archive archive = TRIPOD__V1__ARCHIVE__INIT, *list[] = { &archive };
 	Tripod__V1__UpgradeTarget t = TRIPOD__V1__UPGRADE_TARGET__INIT;
 	uint8_t sum[ARCHIVE_SHA256_BYTES] = { 0 };
 
 	archive.architecture = (char *)"arm64";
-	archive.release = (char *)"0.2.1-a";
+	archive.release = (char *)"0.3.1-a";
 	archive.sha256 = archive.signature = (ProtobufCBinaryData){ sizeof(sum), sum };
 	archive.size = t.n_archive = t.timeout_s = 1;
-	t.version = (char *)"0.2.1";
+	t.version = (char *)"0.3.1";
 	t.archive = list;
 	CHECK_OK(upgrade_check_target(&t));
 	for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {

@@ -277,36 +277,6 @@ TEST(repair, a_leader_of_an_earlier_term_ends_no_doubt)
 	cluster_end(&c);
 }
 
-TEST(repair, a_heartbeat_of_an_earlier_version_ends_the_doubt_once_its_entries_are_stored)
-{
-	struct log_entry entry = { .kind = WAL_BARRIER };
-	struct store_peer *p;
-	struct store *s = start_in_doubt(&p);
-	const uint64_t last = raft_core_last(s->core), term = s->meta.term;
-	struct raft_rpc rpc = { RAFT_RPC_APPEND, p->raft_id, term,
-				.append = { last, term, last + 1 } };
-
-	memset(c.cut, true, sizeof(c.cut));
-	cluster_run(&c, 20);
-	p->checks.sends_reports = false;
-	raft_loop_receive(s, &rpc, true);
-	reports_tick(s);
-	CHECK(store_doubts_log(s));
-
-	entry.term = term;
-	rpc.append.entries = &entry;
-	rpc.append.count = 1;
-	raft_loop_receive(s, &rpc, true);
-	rpc.append.prev_index++;
-	rpc.append.count = 0;
-	raft_loop_receive(s, &rpc, true);
-	reports_tick(s);
-	CHECK(store_doubts_log(s));
-	cluster_run(&c, 200);
-	CHECK(!store_doubts_log(s));
-	cluster_end(&c);
-}
-
 TEST(repair, neither_a_forgotten_hash_nor_a_replaced_member_counts_as_different)
 {
 	const size_t leader = start_cluster(3);
@@ -544,7 +514,7 @@ TEST(repair, a_member_that_was_taken_for_retired_serves_again_with_a_leader)
 	cluster_end(&c);
 }
 
-TEST(repair, a_leader_of_an_earlier_version_cannot_replace_a_committed_entry)
+TEST(repair, a_leader_cannot_replace_a_committed_entry)
 {
 	const size_t leader = start_cluster(3), intact = (leader + 1) % 3;
 	struct store *s = c.nodes[intact].store;
@@ -627,7 +597,7 @@ static void destroy_database(size_t member)
 	s = c.nodes[member].store;
 	store_deferral_set(s, 600000);
 	for (int i = 0; i < 3; i++) {
-		raft_loop_drop_log(s);
+		raft_loop_compact_before(s, s->applied);
 		cluster_run(&c, 300);
 	}
 	CHECK(wal_first(s->wal) > 1);

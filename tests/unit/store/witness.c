@@ -200,7 +200,8 @@ TEST(witness, it_is_never_the_successor)
 
 /* ---- certificates ---- */
 
-static enum err_code check_peer(const char *san, bool witness, uint64_t raft_id)
+static enum err_code check_peer_of(const char *version, const char *san, bool witness,
+				   uint64_t raft_id)
 {
 	const struct tls_peer peer = { .verified = true, .sans = &san, .san_count = 1 };
 	Tripod__Peer__Hello hello = TRIPOD__PEER__HELLO__INIT;
@@ -212,6 +213,7 @@ static enum err_code check_peer(const char *san, bool witness, uint64_t raft_id)
 	hello.protocol = 1;
 	hello.cluster = (char *)"c";
 	hello.name = (char *)"w";
+	hello.version = (char *)version;
 	hello.witness = witness;
 	hello.raft_id = raft_id;
 	if (e == NULL)
@@ -219,6 +221,30 @@ static enum err_code check_peer(const char *san, bool witness, uint64_t raft_id)
 					  "c", &identity, &session);
 	CHECK(e != NULL || identity.raft_id == raft_id);
 	return e == NULL ? ERR_OK : e->code;
+}
+
+static enum err_code check_peer(const char *san, bool witness, uint64_t raft_id)
+{
+	return check_peer_of("0.3.0", san, witness, raft_id);
+}
+
+TEST(witness, a_peer_of_a_version_that_is_too_old_is_refused)
+{
+	static const struct {
+		const char *version;
+		enum err_code want;
+	} table[] = {
+		{ "0.1.0", ERR_PRECONDITION }, { "0.2.9-g1-dirty", ERR_PRECONDITION },
+		{ "0.3.0-g1", ERR_OK },        { "0.10.0", ERR_OK },
+		{ "1.0.0", ERR_OK },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		CHECK_INT(check_peer_of(table[i].version, "URI:tripod://c/w/witness", true, 0x77),
+			  table[i].want);
+		CHECK_INT(check_peer_of(table[i].version, "URI:tripod://c/w/77", false, 0x77),
+			  table[i].want);
+	}
 }
 
 TEST(witness, its_certificate_does_not_make_a_master)
