@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: tells volumes from the agent's own files, and removes them only on request. */
+/* io: removes the files that an agent is known to make. Everything else may be data, and goes only on request. */
 #include "cli/join/agent_data.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <unistd.h>
 
+#include "agent/node/preflight/preflight.h"
 #include "agent/storage/disk/mount.h"
 #include "agent/storage/disk/remove.h"
 #include "api/machinery/tripod/local_path.h"
@@ -16,6 +18,45 @@
 
 /* Marks a configured directory for later calls, which find no configuration. */
 #define VOLUMES_MARK ".has-volumes"
+
+/* What an agent makes in its directory. `archives` and `seccomp` have the files of users. */
+static const char *const own_names[] = {
+	"agent.crashes",
+	"agent.format",
+	"bgp",
+	"check.sock",
+	"cri",
+	"cri-access",
+	"devices",
+	"fencing",
+	"images",
+	"images.sock",
+	"ingress",
+	"logs",
+	"masters",
+	"memory-reserved",
+	"network",
+	"pods",
+	"restart-ordered",
+	"restart-pending",
+	"runtime",
+	"settings.json",
+	"settings-earlier.json",
+	"settings-revert.json",
+	"volume-tasks",
+	PREFLIGHT_PREFIX "??????",
+};
+
+/* Also the temporary file of a file_replace that was interrupted. */
+static bool has_own_name(struct arena *a, const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(own_names); i++) {
+		if (fnmatch(own_names[i], name, 0) == 0 ||
+		    fnmatch(arena_printf(a, "%s.*.tmp", own_names[i]), name, 0) == 0)
+			return true;
+	}
+	return false;
+}
 
 static bool is_within(struct arena *a, const char *path, const char *directory)
 {
@@ -51,10 +92,17 @@ static bool has_volumes(struct installation *m, const char *name)
 	       access(installation_data(m, "agent/%s/" VOLUMES_MARK, name), F_OK) == 0;
 }
 
+static bool may_hold_data(struct installation *m, const char *name)
+{
+	return !has_own_name(&m->arena, name) || has_volumes(m, name);
+}
+
 static void warn_of_entries(struct arena *a, const char *path)
 {
 	scoped_dir *dir = opendir(path);
 
+	if (dir == NULL)
+		progress("warning: this erases %s", terminal_printable(a, path));
 	DIR_FOR(d, dir) {
 		if (d->d_name[0] != '.')
 			progress("warning: this erases %s/%s", path,
@@ -67,12 +115,12 @@ void agent_data_warn_of_volumes(struct installation *m)
 	scoped_dir *dir = opendir(installation_data(m, "agent"));
 
 	DIR_FOR(d, dir) {
-		if (d->d_name[0] != '.' && has_volumes(m, d->d_name))
+		if (d->d_name[0] != '.' && may_hold_data(m, d->d_name))
 			warn_of_entries(&m->arena, installation_data(m, "agent/%s", d->d_name));
 	}
 }
 
-static struct err *remove_volumes(struct installation *m, const char *name, bool is_requested)
+static struct err *remove_data(struct installation *m, const char *name, bool is_requested)
 {
 	const char *path = installation_data(m, "agent/%s", name);
 	scoped_err struct err *use = disk_require_unbound(path);
@@ -85,6 +133,10 @@ static struct err *remove_volumes(struct installation *m, const char *name, bool
 		return err_new(ERR_CONFLICT, "cannot remove '%s': %s", path, use->message);
 	if (!loss.is_in_use && rmdir(path) == 0)
 		return NULL;
+	if (!has_volumes(m, name)) {
+		progress("%s is kept, since it may hold data", terminal_printable(&m->arena, path));
+		return NULL;
+	}
 	progress("volumes are kept in %s; their claims find them if this machine joins the cluster "
 		 "again under its name",
 		 path);
@@ -104,7 +156,7 @@ struct err *agent_data_remove(struct installation *m, bool delete_volumes)
 	DIR_FOR(d, dir) {
 		if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
 			continue;
-		if (has_volumes(m, d->d_name))
+		if (may_hold_data(m, d->d_name))
 			value_append(&m->arena, &volumes,
 				     value_str(arena_strdup(&m->arena, d->d_name)));
 		else
@@ -112,7 +164,7 @@ struct err *agent_data_remove(struct installation *m, bool delete_volumes)
 	}
 	/* Last, since other mount namespaces keep the mounts of pods until their mount points go. */
 	VALUE_FOR(name, &volumes)
-		TRY(remove_volumes(m, value_cstr(&m->arena, name), delete_volumes));
+		TRY(remove_data(m, value_cstr(&m->arena, name), delete_volumes));
 	if (dir == NULL || delete_volumes)
 		return disk_remove(path);
 	(void)!rmdir(path);

@@ -5,7 +5,7 @@
 
 #include "daemon/installation/installation.h"
 
-/* Names the volumes that `delete_volumes` would erase. */
+/* Names the volumes and other files that `delete_volumes` would erase. */
 void agent_data_warn_of_volumes(struct installation *m);
 /* The pods must have ended. CONFLICT: something else has a volume mounted that is to be deleted. */
 struct err *agent_data_remove(struct installation *m, bool delete_volumes) MUST_CHECK;

@@ -14,6 +14,7 @@
 #define MASTER_MANIFESTS_MANIFEST_H
 
 #include "api/client/client.h"
+#include "api/machinery/tripod/loss.h"
 #include "api/machinery/value.h"
 #include "base/os/dir_scan.h"
 #include "base/map.h"
@@ -34,6 +35,7 @@ struct manifest_object {
 	struct bytes json;
 	/* Stays when the file is removed (annotation helm.sh/resource-policy: keep). */
 	bool kept;
+	enum loss_content content;
 	/* Progress, kept by next.c. */
 	const char *resource; /* "deployments"; NULL = not known (yet). */
 	bool tried;           /* In this attempt. */
@@ -99,7 +101,8 @@ void manifest_files_deinit(struct manifest_files *files);
 
 struct manifest_entry {
 	const char *api_version, *kind, *ns, *name;
-	bool seen; /* This leader has found it in its own files. Not stored. */
+	bool seen;                 /* This leader has found it in its own files. Not stored. */
+	enum loss_content content; /* As it was seen last. Not stored. */
 };
 /* What the objects of a file are called in the cluster: the ConfigMap `name` in kube-system. */
 struct manifest_record {

@@ -9,6 +9,7 @@
  * Objects are recorded before they are created, so that a leader that fails in between leaves none behind.
  * Nothing is deleted while a file cannot be read or applied: its objects may have moved there, or be mistyped.
  * A file without any object keeps those that it had: more often than not, a generator failed.
+ * What may hold data goes only when an edit removes that very object, not with its file.
  *
  * Masters may have different copies of a file, or none, and a machine may be reinstalled or rolled back. So a leader
  * deletes only what it has seen leave its own files during its term, and does not apply a version that was replaced
@@ -19,7 +20,6 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/helm_chart.h"
-#include "api/machinery/tripod/loss.h"
 #include "base/array.h"
 #include "base/backoff.h"
 #include "master/manifests/manifest.h"
@@ -355,32 +355,18 @@ static struct manifest_action write_record(struct manifest_state *s, struct mani
 	};
 }
 
-/* Deleting an object of such a kind may erase volumes. */
-static bool holds_data(const char *kind)
-{
-	static const char *const kinds[] = { "PersistentVolumeClaim", "PersistentVolume",
-					     "Namespace", "CustomResourceDefinition", "HelmChart" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-		if (strcmp(kind, kinds[i]) == 0)
-			return true;
-	}
-	return false;
-}
-
 static void mark_seen(struct manifest_state *s, struct manifest_record *r)
 {
 	hold_objects(s);
-	for (size_t i = 0; i < r->count; i++)
-		r->entries[i].seen |=
-			map_get(&s->held, identify_entry(&s->arena, &r->entries[i])) != NULL;
-}
+	for (size_t i = 0; i < r->count; i++) {
+		struct manifest_entry *e = &r->entries[i];
+		const struct holding *h = map_get(&s->held, identify_entry(&s->arena, e));
 
-/* For an entry that no file has. */
-static struct loss assess_entry(const struct manifest_entry *e)
-{
-	return (struct loss){ holds_data(e->kind) ? LOSS_OF_DATA : LOSS_OF_OBJECTS,
-			      e->seen ? LOSS_REQUESTED : LOSS_INFERRED };
+		if (h == NULL)
+			continue;
+		e->seen = true;
+		e->content = h->object->content;
+	}
 }
 
 /* Drops the entries that no file has, if that may not be the user's wish. */
@@ -391,7 +377,7 @@ static void keep_doubtful(struct manifest_state *s, struct manifest_record *r,
 	for (size_t i = r->count; i-- > 0;) {
 		const struct manifest_entry *e = &r->entries[i];
 		const char *why = "the leader has not seen it leave the file";
-		struct loss loss = assess_entry(e);
+		struct loss loss = { e->content, e->seen ? LOSS_REQUESTED : LOSS_INFERRED };
 
 		if (map_get(&s->held, identify_entry(&s->arena, e)) != NULL)
 			continue;
@@ -585,29 +571,6 @@ static bool may_delete(const struct manifest_state *s)
 	return s->files.scan.settled;
 }
 
-static bool is_definition_of(const char *name, const struct manifest_object *o)
-{
-	scoped_free char *wanted = mem_printf("%s.%.*s", o->resource ?: "",
-					      (int)strcspn(o->api_version, "/"), o->api_version);
-
-	return strcmp(name, wanted) == 0;
-}
-
-/* Whether objects of a file would be deleted together with this one. */
-static bool contains_objects(const struct manifest_state *s, const struct manifest_entry *e)
-{
-	const bool is_namespace = strcmp(e->kind, "Namespace") == 0;
-
-	if (!is_namespace && strcmp(e->kind, "CustomResourceDefinition") != 0)
-		return false;
-	MAP_FOR(const struct holding, h, &s->held) {
-		if (is_namespace ? strcmp(e->name, h->object->ns) == 0
-				 : is_definition_of(e->name, h->object))
-			return true;
-	}
-	return false;
-}
-
 /* Its objects stay although no file here defines them. */
 static bool is_suspended(const struct manifest_state *s, const struct manifest_record *r)
 {
@@ -616,22 +579,7 @@ static bool is_suspended(const struct manifest_state *s, const struct manifest_r
 	return r->state != RECORD_APPLIED || (f != NULL && f->count == 0);
 }
 
-/* An entry lacks its resource, so a definition counts for its whole API group. */
-static bool is_deleted_with(const struct manifest_entry *part, const struct manifest_entry *whole)
-{
-	const char *group, *version, *dot = strchr(whole->name, '.');
-	scoped_arena a = { 0 };
-
-	if (bytes_eq(identify_entry(&a, part), identify_entry(&a, whole)))
-		return true;
-	if (strcmp(whole->kind, "Namespace") == 0)
-		return strcmp(whole->name, part->ns) == 0;
-	split_version(&a, part->api_version, &group, &version);
-	return strcmp(whole->kind, "CustomResourceDefinition") == 0 && dot != NULL &&
-	       strcmp(dot + 1, group) == 0;
-}
-
-static bool contains_suspended(const struct manifest_state *s, const struct manifest_entry *e)
+static bool is_in_suspended_file(struct manifest_state *s, struct bytes id)
 {
 	for (size_t i = 0; i < s->record_count; i++) {
 		const struct manifest_record *r = s->records[i];
@@ -639,11 +587,31 @@ static bool contains_suspended(const struct manifest_state *s, const struct mani
 		if (!is_suspended(s, r))
 			continue;
 		for (size_t k = 0; k < r->count; k++) {
-			if (is_deleted_with(&r->entries[k], e))
+			scoped_arena a = { 0 };
+
+			if (bytes_eq(identify_entry(&a, &r->entries[k]), id))
 				return true;
 		}
 	}
 	return false;
+}
+
+/* For an entry that has left the file `f`, or has gone with its file (NULL). NULL: it may be deleted. */
+static const char *find_reason_to_keep(struct manifest_state *s, const struct manifest_file *f,
+				       const struct manifest_entry *e)
+{
+	const bool is_container = loss_kind_contains_objects(e->api_version, e->kind);
+	const struct loss loss = { e->content,
+				   f != NULL && !is_container ? LOSS_REQUESTED : LOSS_IMPLIED,
+				   .is_in_use =
+					   e->content == LOSS_OF_DATA &&
+					   is_in_suspended_file(s, identify_entry(&s->arena, e)) };
+
+	if (loss_judge(&loss) == LOSS_ALLOWED)
+		return NULL;
+	if (loss.is_in_use)
+		return "it may hold data and another manifest has it too";
+	return is_container ? "objects of others would be deleted with it" : "it may hold data";
 }
 
 /* Deletes in reverse order. False: no entry is left to be deleted. */
@@ -652,8 +620,7 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 {
 	for (size_t i = r->count; i-- > 0;) {
 		const struct manifest_entry *e = &r->entries[i];
-		const char *resource, *problem;
-		struct loss loss = assess_entry(e);
+		const char *resource, *problem, *why;
 		const struct holding *holder;
 		struct bytes id;
 		bool namespaced;
@@ -667,10 +634,9 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 			continue;
 		}
 		ASSERT(e->seen); /* keep_doubtful has dropped the others. */
-		loss.is_in_use =
-			contains_objects(s, e) || (holds_data(e->kind) && contains_suspended(s, e));
-		if (loss_judge(&loss) != LOSS_ALLOWED) {
-			keep_entry(s, r, i, "objects of manifests would be deleted with it");
+		why = find_reason_to_keep(s, f, e);
+		if (why != NULL) {
+			keep_entry(s, r, i, why);
 			continue;
 		}
 		switch (find_kind(s, e->api_version, e->kind, now_ms, &resource, &namespaced,

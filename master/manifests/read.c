@@ -193,6 +193,7 @@ static void encode_object(struct reading *r, const struct value *v, struct manif
 	remove_exported_fields(value_get(&named, "metadata"));
 	if (strcmp(o->api_version, HELM_GROUP "/v1") == 0)
 		remove_chart_nulls(value_get(&named, "spec"), true);
+	o->content = loss_content_of_object(&named);
 	json_write(&json, &named);
 	o->json = BYTES(arena_dup(r->arena, json.data, json.len), json.len);
 }
@@ -299,6 +300,7 @@ struct err *manifest_read_archive(struct arena *a, const char *path, struct byte
 	value_set(a, value_need_object(a, &secret, "data"), HELM_STATIC_KEY, value_text(archive))
 		->type = VALUE_BYTES;
 	TRY(add_object(&r, &secret, "v1", "Secret"));
+	r.objects[0].content = LOSS_OF_OBJECTS; /* Only a copy of the file. */
 	*ret = r.objects;
 	*ret_count = r.count;
 	return NULL;

@@ -2,8 +2,8 @@
 /* step: what to do about a release whose last revision has failed. In doubt, nothing is uninstalled. */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
-#include "api/machinery/schema.h"
 #include "api/machinery/tripod/helm_chart.h"
+#include "api/machinery/tripod/loss.h"
 #include "workers/helm/job.h"
 
 struct err *helm_action_choose(struct bytes history, const char *policy, enum helm_action *ret)
@@ -34,7 +34,8 @@ struct err *helm_action_choose(struct bytes history, const char *policy, enum he
 	return NULL;
 }
 
-static bool mounts_claim(const struct value *object)
+/* Claims may outlive the release, but not the passwords that it has generated for their data. */
+static bool uses_claim(const struct value *object)
 {
 	static const char *const paths[] = { "spec.volumes", "spec.template.spec.volumes",
 					     "spec.jobTemplate.spec.template.spec.volumes" };
@@ -45,24 +46,7 @@ static bool mounts_claim(const struct value *object)
 				return true;
 		}
 	}
-	return false;
-}
-
-static bool holds_data(const struct value *object)
-{
-	static const char *const kinds[] = { "PersistentVolumeClaim", "PersistentVolume",
-					     "Namespace", "CustomResourceDefinition", "Secret" };
-	const struct bytes kind = value_get_bytes(object, "kind");
-
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-		if (bytes_eq_str(kind, kinds[i]))
-			return true;
-	}
-	/* A custom resource may stand for a database. Claims may outlive the release, but not
-	 * the generated passwords for their data. */
-	return schema_type_gvk(value_get_bytes(object, "apiVersion"), kind).message == NULL ||
-	       value_get(object, "items") != NULL || mounts_claim(object) ||
-	       !value_empty(value_path(object, "spec.volumeClaimTemplates"));
+	return !value_empty(value_path(object, "spec.volumeClaimTemplates"));
 }
 
 bool helm_manifest_holds_data(struct bytes manifest)
@@ -74,7 +58,8 @@ bool helm_manifest_holds_data(struct bytes manifest)
 	if (e != NULL)
 		return true;
 	VALUE_FOR(object, &documents) {
-		if (object->type != VALUE_NULL && holds_data(object))
+		if (object->type != VALUE_NULL &&
+		    (loss_content_of_object(object) == LOSS_OF_DATA || uses_claim(object)))
 			return true;
 	}
 	return false;

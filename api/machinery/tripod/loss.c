@@ -1,6 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: whether something may be removed. The first rule that applies decides. */
+/* step: what may hold data, and whether it may be removed. The first rule that applies decides. */
 #include "api/machinery/tripod/loss.h"
+
+#include "api/machinery/schema.h"
+#include "api/machinery/value.h"
+
+bool loss_kind_contains_objects(const char *api_version, const char *kind)
+{
+	return (strcmp(api_version, "v1") == 0 && strcmp(kind, "Namespace") == 0) ||
+	       (bytes_has_prefix(BYTES_STR(api_version), BYTES_STR("apiextensions.k8s.io/")) &&
+		strcmp(kind, "CustomResourceDefinition") == 0);
+}
+
+enum loss_content loss_content_of_object(const struct value *object)
+{
+	/* A Secret may have the only key to other data. */
+	static const char *const kinds[] = { "PersistentVolumeClaim", "PersistentVolume",
+					     "Secret" };
+	scoped_arena a = { 0 };
+	const char *api_version = value_get_cstr(&a, object, "apiVersion"),
+		   *kind = value_get_cstr(&a, object, "kind");
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		if (strcmp(kind, kinds[i]) == 0)
+			return LOSS_OF_DATA;
+	}
+	/* A custom resource may stand for a database, and a list may have anything. */
+	if (schema_type_gvk(BYTES_STR(api_version), BYTES_STR(kind)).message == NULL ||
+	    bytes_has_prefix(BYTES_STR(api_version), BYTES_STR("tripod.io/")) ||
+	    value_get(object, "items") != NULL || loss_kind_contains_objects(api_version, kind))
+		return LOSS_OF_DATA;
+	return value_is(value_path(object, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"),
+			"Delete")
+		       ? LOSS_OF_DATA
+		       : LOSS_OF_OBJECTS;
+}
 
 static bool is_expendable(enum loss_content content, enum loss_cause cause)
 {

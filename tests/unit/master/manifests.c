@@ -139,6 +139,8 @@ static void answer_action(struct cluster *c, const struct manifest_action *a)
 		"{\"resources\":[{\"name\":\"configmaps\",\"kind\":\"ConfigMap\",\"namespaced\":"
 		"true},{\"name\":\"namespaces\",\"kind\":\"Namespace\"},{\"name\":\"namespaces/"
 		"status\",\"kind\":\"Namespace\"},"
+		"{\"name\":\"secrets\",\"kind\":\"Secret\"},"
+		"{\"name\":\"databases\",\"kind\":\"Database\"},"
 		"{\"name\":\"helmcharts\",\"kind\":\"HelmChart\"}]}";
 	scoped_free char *name =
 		mem_printf("%s %s/%s", a->target.resource != NULL ? a->target.resource : "",
@@ -521,22 +523,48 @@ TEST(manifests, delete_only_what_has_left_the_copy_of_the_leader)
 	check_edits(edits, ARRAY_SIZE(edits));
 }
 
-TEST(manifests, keep_data_that_is_renamed_or_still_needed)
+#define DATABASE(name)                                                                             \
+	"{apiVersion: example.com/v1, kind: Database, metadata: {name: " name "}}\n---\n"
+
+TEST(manifests, delete_data_only_when_an_edit_removes_that_very_object)
 {
-	static const struct edit edits[] = {
-		{ "m1", "a.yaml", OBJECT("Namespace", "shop"), "Applied", "Kept" },
-		{ "m1", "a.yaml", OBJECT("Namespace", "shp"), "Kept a.yaml: Namespace shop",
-		  "delete namespaces" },
-		{ "m1", "a.yaml", MAP("one"), "delete namespaces /shp", "/shop" },
-		{ "m1", "a.yaml", OBJECT("Namespace", "shop"), DELETES, "Kept" },
-		{ "m1", "a.yaml", MAP("one, namespace: shop"), "Kept a.yaml: Namespace shop",
+	static const struct {
+		const char *before, *after; /* NULL: the file is removed. */
+		const char *expected, *forbidden;
+	} cases[] = {
+		{ MAP("a"), MAP("b"), DELETES " default/a", "Kept" },
+		{ DATABASE("a"), DATABASE("b"), "Kept a.yaml: Database a", "delete databases" },
+		{ OBJECT("Secret", "a"), OBJECT("Secret", "b"), "Kept a.yaml: Secret a",
+		  "delete secrets" },
+		{ DATABASE("a") MAP("a"), MAP("a"), "delete databases /a", "Kept" },
+		{ OBJECT("Secret", "a") MAP("a"), MAP("a"), "delete secrets /a", "Kept" },
+		{ DATABASE("a") MAP("a"), NULL, DELETES " default/a", "delete databases" },
+		{ OBJECT("Secret", "a"), NULL, "Kept a.yaml: Secret a", "delete secrets" },
+		{ OBJECT("Namespace", "a"), NULL, "Kept a.yaml: Namespace a", "delete namespaces" },
+		{ OBJECT("Namespace", "a") MAP("a"), MAP("a"), "Kept a.yaml: Namespace a",
 		  "delete namespaces" },
 	};
+	scoped_arena a = { 0 };
 
-	check_edits(edits, ARRAY_SIZE(edits));
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct cluster c = { test_dir(), { "m1" }, .now_ms = 1000 };
+		const char *calls;
+
+		write_manifest(&c, "a.yaml", cases[i].before);
+		run_seconds(&c, &a, 3);
+		remove_manifest(&c, "a.yaml");
+		if (cases[i].after != NULL)
+			write_manifest(&c, "a.yaml", cases[i].after);
+		calls = run_seconds(&c, &a, 9);
+		if (strstr(calls, cases[i].expected) == NULL ||
+		    strstr(calls, cases[i].forbidden) != NULL)
+			test_fail(__FILE__, __LINE__, "case %zu: %s", i, calls);
+		manifest_state_deinit(&c.state);
+		buf_deinit(&c.calls);
+	}
 }
 
-TEST(manifests, keep_the_namespace_of_a_file_that_is_skipped_emptied_or_on_another_master)
+TEST(manifests, keep_the_data_of_a_file_that_is_skipped_emptied_or_on_another_master)
 {
 	static const struct {
 		const char *file, *text; /* NULL: the next leader lacks b.yaml. */
@@ -544,9 +572,8 @@ TEST(manifests, keep_the_namespace_of_a_file_that_is_skipped_emptied_or_on_anoth
 	static const struct {
 		const char *text, *expected;
 	} cases[] = {
-		{ MAP("one, namespace: shop"), "Kept a.yaml: Namespace shop" },
-		{ OBJECT("Namespace", "shop"), "Kept a.yaml: Namespace shop" },
-		{ MAP("one, namespace: other"), "delete namespaces /shop" },
+		{ DATABASE("shop"), "Kept a.yaml: Database shop" },
+		{ DATABASE("other"), "delete databases /shop" },
 	};
 	scoped_arena a = { 0 };
 
@@ -554,7 +581,7 @@ TEST(manifests, keep_the_namespace_of_a_file_that_is_skipped_emptied_or_on_anoth
 		for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 			struct cluster c = { test_dir(), { "m1" }, .now_ms = 1000 };
 
-			write_manifest(&c, "a.yaml", OBJECT("Namespace", "shop"));
+			write_manifest(&c, "a.yaml", DATABASE("shop") MAP("one"));
 			write_manifest(&c, "b.yaml", cases[i].text);
 			run_seconds(&c, &a, 3);
 			if (ways[w].file != NULL) {
@@ -564,7 +591,7 @@ TEST(manifests, keep_the_namespace_of_a_file_that_is_skipped_emptied_or_on_anoth
 				remove_manifest(&c, "b.yaml");
 			}
 			run_seconds(&c, &a, 5);
-			remove_manifest(&c, "a.yaml");
+			write_manifest(&c, "a.yaml", MAP("one"));
 			CHECK(strstr(run_seconds(&c, &a, 5), cases[i].expected) != NULL);
 			if (ways[w].file != NULL)
 				remove_manifest(&c, ways[w].file);
