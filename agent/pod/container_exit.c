@@ -353,5 +353,6 @@ void container_watch(struct container_run *run)
 	container_runtime_args(run, &rc, &a);
 	rc.sandbox_dir = arena_printf(&a, "%s/sandbox", pod_dir(&a, run->worker));
 	run->watch.on_exit = on_exit_seen;
+	logs_watch(run);
 	r->ops->watch(r, &run->watch, &rc);
 }

@@ -28,6 +28,7 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/hostname.h \
 	agent/pod/log_place.c \
 	agent/pod/log_place.h \
+	agent/pod/log_rotation.c \
 	agent/pod/manager.c \
 	agent/pod/mount_points.c \
 	agent/pod/mount_points.h \

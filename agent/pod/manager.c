@@ -251,6 +251,7 @@ struct err *agent_pods_open(const struct pods_config *config, struct pods **ret)
 	p->known = known_new(KNOWN_BYTES_MAX);
 	loop_timer_init(&p->log_timer, config->loop, on_log_timer);
 	loop_timer_start(&p->log_timer, (uint64_t)p->config.keys->log_check_ms);
+	logs_open(p);
 	loop_timer_init(&p->set_aside_timer, config->loop, pods_check_set_aside);
 	e = adopt_pods(p);
 	if (e != NULL)
@@ -329,6 +330,7 @@ void agent_pods_close(struct pods *p, void (*closed)(void *data), void *data)
 	services_close(p->services);
 	events_close(p->events);
 	loop_timer_stop(&p->log_timer);
+	logs_close(p);
 	loop_timer_stop(&p->set_aside_timer);
 	pods_worker_gone(p);
 }

@@ -19,6 +19,7 @@
  *   refusals.c         refusals that other modules find
  *   report.c           statuses to the cluster
  *   pod_files.c        files and directories of pods
+ *   log_rotation.c     the limit of the logs of containers
  */
 #ifndef AGENT_POD_PODS_IMPL_H
 #define AGENT_POD_PODS_IMPL_H
@@ -71,6 +72,11 @@ struct pods {
 	struct arena view_arena; /* Strings of agent_pods_find's result. */
 	struct value node;       /* The Node object; null = not known. */
 	struct loop_timer log_timer, set_aside_timer;
+	struct {
+		int inotify; /* -1 = none. */
+		struct loop_fd_watch watch;
+		struct loop_timer pause;
+	} log_writes;                 /* log_rotation.c */
 	struct cidr former_ranges[2]; /* See agent_pods_leave_range(). */
 	/* Exits of containers by kind, exit code and reason; further combinations are not counted. */
 	struct exit_count {
@@ -114,6 +120,8 @@ struct container_run {
 	bool awaits_image;       /* Its own image failed to pull, and has not arrived since. */
 	struct image_look *look; /* In progress; NULL = none. */
 	uint32_t oom_kills;      /* Instances that ended so, since the agent started. */
+	int log_watch;           /* Of inotify, for the directory of its logs. */
+	uint64_t log_reopened_ms;
 };
 
 /*
@@ -381,6 +389,14 @@ struct err *pods_set_aside(struct pods *p, struct bytes stored) MUST_CHECK;
 void pod_worker_take_back(struct pod_worker *w); /* Its pod is not set aside, or is gone. */
 void pods_check_set_aside(struct loop_timer *timer);
 
+/* ---- log_rotation.c ---- */
+/* Rotates logs above their limit, and creates deleted ones again. */
+void logs_rotate(struct pods *p);
+/* Between logs_open and logs_close, a watched log is also rotated soon after a write. */
+void logs_open(struct pods *p);
+void logs_watch(struct container_run *c);
+void logs_close(struct pods *p);
+
 /* ---- pod_files.c ---- Paths in the arena. */
 char *pod_dir(struct arena *a, const struct pod_worker *w);
 char *pod_bundle(struct arena *a, const struct pod_worker *w, const char *container, int restart);
@@ -406,8 +422,6 @@ struct err *pod_dir_prune(const char *dir) MUST_CHECK;
 /* Removes everything in a pod's directory except these two files, which a restarted agent needs
  * until the API server has the pod's final status. */
 struct err *pod_dir_clear(const char *dir) MUST_CHECK;
-/* Rotates logs above 10 MiB, keeping five files, and creates deleted ones again. */
-void logs_rotate(struct pods *p);
 /* Removes the logs of instances before `first` from a container's log directory. */
 void logs_remove_before(const char *dir, int first);
 /* Removes dangling links to logs below `dir`. links "" = links are disabled. */

@@ -93,6 +93,23 @@ static void schedule_read(struct log *l)
 	loop_later(l->server->config.loop, &l->later, read_and_send);
 }
 
+/* A fast writer may have rotated its log several times since the reader has opened that file. */
+static int open_successor(const char *path, const struct stat *open_one)
+{
+	scoped_arena a = { 0 };
+	const char *next = path;
+
+	for (int i = 1;; i++) {
+		const char *older = arena_printf(&a, "%s.%d", path, i);
+		struct stat st;
+
+		if (stat(older, &st) != 0 ||
+		    (st.st_ino == open_one->st_ino && st.st_dev == open_one->st_dev))
+			return open(next, O_RDONLY | O_CLOEXEC);
+		next = older;
+	}
+}
+
 /* Switches to the new file after a rotation. conmon has then finished the old file, but may have
  * written to it since the last read, so it is read once more before the switch. */
 static bool switch_to_new_file(struct log *l)
@@ -107,7 +124,7 @@ static bool switch_to_new_file(struct log *l)
 		l->renamed = true;
 		return true;
 	}
-	fd = open(l->path, O_RDONLY | O_CLOEXEC);
+	fd = open_successor(l->path, &open_one);
 	if (fd < 0)
 		return false;
 	close(l->fd);
@@ -402,6 +419,11 @@ static struct err *log_open(struct log *l, const struct server_target *t)
 	l->id = mem_strdup(view.id);
 	l->bundle = mem_strdup(view.bundle);
 	l->fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (l->fd < 0 && errno == ENOENT) { /* It is being rotated, or has ended meanwhile. */
+		scoped_free char *renamed = mem_printf("%s.1", path);
+
+		l->fd = open(renamed, O_RDONLY | O_CLOEXEC);
+	}
 	if (l->fd < 0)
 		return err_errno(errno, "failed to try resolving symlinks in path \"%s\"", path);
 	if (l->tail >= 0)
