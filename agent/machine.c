@@ -651,6 +651,7 @@ static void open_eviction(struct machine *m)
 							 .clock = c->clock,
 							 .client = c->client,
 							 .pods = m->pods,
+							 .volumes = m->volumes,
 							 .images = m->images,
 							 .runtime = m->runtime,
 							 .counter = m->counter,

@@ -12,6 +12,10 @@
  * reserve lasts. After that it serves no client until it has caught up again. So does a member whose
  * disk stalls, which follows as long as its backlog fits into memory.
  *
+ * Pods may fill the same disk at any speed. So the database and SQLite's log hold blocks beyond their
+ * ends, which count as free space, and the Raft log reuses its segments. A separate file that is
+ * deleted on demand would not do: its blocks would go to the pod, or to ext4's reserve for root.
+ *
  * Free pages of the database count as free space, since new rows use them. They are also returned
  * to the file system when it runs short.
  *
@@ -24,9 +28,15 @@
 
 #define LOG_COMPONENT "store"
 
-#define MIB           (1024 * 1024)
-#define RESERVE_BYTES (64 * (int64_t)MIB)
-#define RECOVERED_MIB 8
+#define MIB             (1024 * 1024)
+#define RESERVE_BYTES   (64 * (int64_t)MIB)
+#define RECOVERED_MIB   8
+#define HELD_RESERVES   3 /* The database holds so many times the reserve, */
+#define HELD_DISK_PART  5 /* and at most this part of its disk. */
+#define HELD_STEP_BYTES (8 * (int64_t)MIB)
+/* SQLite shortens a larger log to the second size (journal_size_limit). */
+#define HELD_LOG_BYTES     (32 * (int64_t)MIB)
+#define HELD_LOG_BYTES_MIN (16 * (int64_t)MIB)
 /* Disks often fill together. After this time the leader has heard of the others. */
 #define HAND_OVER_AFTER_MS 1500
 /* For the log, while a snapshot is installed. */
@@ -56,19 +66,75 @@ static void set_metrics(const struct store *s)
 	metric_set(&alarm_nospace, state_alarm_nospace(s->state, &member));
 }
 
-/* Half of the reserve must be really free, for logs and for what deletes need. */
+/* The room of the database is of no use unless SQLite's log has room too. */
+static bool hold_log_blocks(struct store *s, bool may_allocate)
+{
+	struct disk_file *f;
+	scoped_err struct err *e = s->disk->ops->open(s->disk, "state.db-wal", false, &f);
+	int64_t held, more;
+
+	if (e != NULL)
+		return false;
+	held = f->ops->hold_blocks(f, 0);
+	more = min(HELD_LOG_BYTES - held, s->space.disk_free);
+	if (may_allocate && more >= HELD_STEP_BYTES)
+		held = f->ops->hold_blocks(f, more);
+	f->ops->close(f);
+	return held >= HELD_LOG_BYTES_MIN;
+}
+
+/* Returns the bytes that the database holds beyond its end. It takes none of the reserve for that. */
+static int64_t hold_blocks(struct store *s)
+{
+	const int64_t wanted =
+		min(HELD_RESERVES * s->space.reserve_bytes, s->space.disk_total / HELD_DISK_PART);
+	/* Not a descriptor of its own: to close one would end SQLite's locks. */
+	struct disk_file *f = s->scrub.database_file;
+	const bool may_allocate = s->wal != NULL && !store_disk_stalls(s);
+	int64_t used, held, more, bytes;
+
+	if (f == NULL || f->ops->hold_blocks == NULL || s->config.witness ||
+	    wanted < s->space.reserve_bytes + HELD_STEP_BYTES)
+		return 0;
+	bytes = state_db_bytes(s->state, &used);
+	held = f->ops->hold_blocks(f, 0);
+	if (held == 0)
+		return 0;
+	more = min(bytes + wanted - held, s->space.disk_free - s->space.reserve_bytes);
+	if (may_allocate && more >= HELD_STEP_BYTES) {
+		const int64_t before = held;
+
+		held = f->ops->hold_blocks(f, more);
+		s->space.disk_free -= held - before;
+	}
+	return held > bytes && hold_log_blocks(s, may_allocate) ? held - bytes : 0;
+}
+
+/* Half of the reserve must be really free or held, for logs and for what deletes need. */
 static int64_t unused_bytes(const struct store *s)
 {
 	int64_t used;
 	int64_t bytes = state_db_bytes(s->state, &used);
 
-	return s->space.disk_free >= s->space.reserve_bytes / 2 ? bytes - used : 0;
+	return s->space.disk_free + s->space.held_bytes >= s->space.reserve_bytes / 2 ? bytes - used
+										      : 0;
 }
 
 /* The capacity at which the alarm ends. */
 static uint16_t recovered_capacity(const struct store *s)
 {
 	return (uint16_t)max(min(s->space.reserve_bytes / MIB / 8, RECOVERED_MIB), 1);
+}
+
+bool space_is_only_held(const struct store *s)
+{
+	return s->space.held_bytes > 0 && s->space.disk_free < s->space.reserve_bytes;
+}
+
+/* It lacks a spare segment only until the database, which has room, has taken the oldest one's entries. */
+static bool log_reuses_segments(const struct store *s)
+{
+	return space_is_only_held(s) && wal_fits(s->wal, wal_entry_bytes_max(s->wal), 1);
 }
 
 void space_check(struct store *s)
@@ -84,7 +150,8 @@ void space_check(struct store *s)
 	s->space.reserve_bytes = s->config.disk_reserve_bytes != 0
 					 ? s->config.disk_reserve_bytes
 					 : min(RESERVE_BYTES, s->space.disk_total / 4);
-	spare = s->space.disk_free - s->space.reserve_bytes;
+	s->space.held_bytes = s->state != NULL ? hold_blocks(s) : 0;
+	spare = s->space.disk_free + s->space.held_bytes - s->space.reserve_bytes;
 	if (s->state != NULL) { /* Not before it is open. */
 		if (spare < 0)
 			state_shrink(s->state, false);
@@ -92,7 +159,7 @@ void space_check(struct store *s)
 		set_metrics(s);
 	}
 	s->space.capacity = spare <= 0 ? 0 : (uint16_t)min(spare / MIB + 1, UINT16_MAX);
-	if (s->wal != NULL && wal_short(s->wal)) {
+	if (s->wal != NULL && wal_short(s->wal) && !log_reuses_segments(s)) {
 		s->space.capacity = 0;
 		wal_space_check(s->wal);
 	}
@@ -190,9 +257,15 @@ static struct voter_space survey_voters(struct store *s, uint16_t needed)
 
 void space_hand_over(struct store *s)
 {
-	if (s->space.capacity > 0 || raft_core_transferring(s->core) ||
+	/* Held blocks allow no snapshot for a member that is behind. More than these shows free space. */
+	const int64_t above_held = HELD_RESERVES * s->space.reserve_bytes / MIB + 2;
+	const uint16_t needed = s->space.capacity > 0 && space_is_only_held(s)
+					? (uint16_t)min(above_held, UINT16_MAX)
+					: 1;
+
+	if (s->space.capacity >= needed || raft_core_transferring(s->core) ||
 	    loop_now_ms(s->loop) < s->space.changed_ms + HAND_OVER_AFTER_MS ||
-	    !survey_voters(s, 1).majority_has_space)
+	    !survey_voters(s, needed).majority_has_space)
 		return;
 	log_warn("the disk is full, giving up leadership", LOG_STR("member", s->config.name));
 	membership_hand_over(s);

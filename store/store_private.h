@@ -214,6 +214,7 @@ struct store_space {
 	int64_t disk_free;
 	int64_t disk_total;
 	int64_t reserve_bytes;
+	int64_t held_bytes; /* Blocks beyond the end of the database, which no other file can take. */
 	uint16_t capacity;
 	uint64_t changed_ms;     /* When the capacity last became 0, or more than 0. */
 	uint64_t checked_commit; /* The leader's commit index at the last space_check_lag. */
@@ -552,6 +553,8 @@ void store_maintenance_leader_changed(struct store *s);
 /* ---- space.c ---- */
 void space_check(struct store *s);          /* To be called about once a second. */
 bool space_is_short(const struct store *s); /* Puts may have to be refused: check the state. */
+/* The disk is full, except for the blocks that the database holds. */
+bool space_is_only_held(const struct store *s);
 void space_alarm(struct store *s);
 /* Once a second: a member that cannot follow for lack of space stops serving clients. */
 void space_check_lag(struct store *s);

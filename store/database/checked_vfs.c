@@ -322,11 +322,15 @@ static int on_write(sqlite3_file *file, const void *data, int len, sqlite3_int64
 static int on_truncate(sqlite3_file *file, sqlite3_int64 size)
 {
 	const struct checked_file *f = file_of(file);
+	sqlite3_int64 before = -1;
 
 	pthread_mutex_lock(&known_lock);
 	f->known->count =
 		min(f->known->count, (size_t)(size / (f->is_log ? FRAME_BYTES : PAGE_BYTES)));
 	pthread_mutex_unlock(&known_lock);
+	/* Each checkpoint does this, which would free the blocks beyond the end (store/space.c). */
+	if (BASE(file, xFileSize, &before) == SQLITE_OK && before == size)
+		return SQLITE_OK;
 	return BASE(file, xTruncate, size);
 }
 

@@ -520,6 +520,9 @@ static uint32_t pick_trailing(struct store *s, uint64_t marker)
 	uint64_t high = marker > first ? marker - first : 0;
 
 	high = min(high, wal_short(s->wal) ? TRAILING_SHORT : TRAILING_ENTRIES);
+	if (wal_short(s->wal) &&
+	    space_is_only_held(s)) /* So that a segment becomes a spare again. */
+		bytes_max = min(bytes_max, (uint64_t)wal_entry_bytes_max(s->wal) / 2);
 	if (s->environment.log_entries_max > 0)
 		high = min(high, s->environment.log_entries_max);
 	while (low < high) { /* The longest tail within the limit. */

@@ -40,6 +40,12 @@ struct disk_ops {
 	/* Reserves blocks, so that later writes to them cannot fail for lack of space
 	 * (fallocate). */
 	struct err *(*allocate)(struct disk_file *f, uint64_t size);
+	/*
+	 * Tries to give the file `more` bytes of blocks beyond those that it has, without changing its
+	 * size. Returns the bytes of all its blocks, and 0 where writes to them could still fail for
+	 * lack of space. Runs on the store's loop. May be NULL.
+	 */
+	int64_t (*hold_blocks)(struct disk_file *f, int64_t more);
 	/* Atomic; syncs the directory. */
 	struct err *(*rename)(struct disk *d, const char *from, const char *to);
 	/* The file may be absent; syncs the directory. */

@@ -18,8 +18,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/array.h"
@@ -204,6 +206,25 @@ static struct err *posix_allocate(struct disk_file *f, uint64_t size)
 	return NULL;
 }
 
+static int64_t posix_hold_blocks(struct disk_file *f, int64_t more)
+{
+	const int fd = file_of(f)->fd;
+	struct statfs fs;
+	struct stat st;
+
+	/* Others, such as Btrfs and ZFS, need a new block for each write. */
+	if (fstatfs(fd, &fs) != 0 || fstat(fd, &st) != 0 ||
+	    (fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC &&
+	     fs.f_type != TMPFS_MAGIC))
+		return 0;
+	if (more > 0) {
+		/* A failure shows in the result. */
+		(void)!fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, st.st_blocks * S_BLKSIZE + more);
+		(void)!fstat(fd, &st);
+	}
+	return st.st_blocks * S_BLKSIZE;
+}
+
 static struct err *posix_rename(struct disk *d, const char *from, const char *to)
 {
 	struct posix_disk *pd = disk_of(d);
@@ -299,6 +320,7 @@ static const struct disk_ops posix_ops = {
 	.drop_cache = posix_drop_cache,
 	.has_lost_name = posix_has_lost_name,
 	.allocate = posix_allocate,
+	.hold_blocks = posix_hold_blocks,
 	.rename = posix_rename,
 	.unlink = posix_unlink,
 	.list = posix_list,

@@ -123,6 +123,11 @@ static void finish_close(struct eviction *e)
 
 /* ---- Eviction of pods ---- */
 
+static bool looks_for_excess(const struct eviction *e)
+{
+	return e->survey.kind == SURVEY_DISKS && e->action == SPACE_EVICT_EXCEEDING;
+}
+
 static const struct eviction_pod *choose_pod(struct eviction *e)
 {
 	struct eviction_pod *pods = eviction_survey_pods(&e->survey);
@@ -130,6 +135,8 @@ static const struct eviction_pod *choose_pod(struct eviction *e)
 		arena_alloc(&e->survey.arena, e->survey.pod_count * sizeof(*items));
 	size_t count = 0;
 
+	if (looks_for_excess(e))
+		return eviction_choose_exceeding(pods, e->survey.pod_count);
 	if (e->survey.kind == SURVEY_MEMORY || e->action == SPACE_EVICT_ANY)
 		return eviction_choose(e->signal, pods, e->survey.pod_count);
 	for (struct eviction_pod *p = pods; p < pods + e->survey.pod_count; p++)
@@ -153,19 +160,24 @@ static bool evict_pod(struct eviction *e)
 		[EVICTION_DISK_PRESSURE] = CAUSE(EvictedForDisk),
 		[EVICTION_PID_PRESSURE] = CAUSE(EvictedForPIDs),
 	};
-	bool hard = e->config.space->pressure.hard[e->signal];
+	bool hard = e->config.space->pressure.hard[e->signal] || looks_for_excess(e);
 	struct arena *a = &e->survey.arena;
 	const char *uid, *message;
 	struct err *err;
 
 	if (p == NULL) {
-		log_warn("the node is under pressure, but no pod can be evicted",
-			 LOG_STR("resource", eviction_resource(e->signal)));
+		if (!looks_for_excess(e))
+			log_warn("the node is under pressure, but no pod can be evicted",
+				 LOG_STR("resource", eviction_resource(e->signal)));
 		return false;
 	}
 	uid = metadata_uid(a, p->pod);
-	message = eviction_message(a, e->signal, hard ? &t->of[e->signal] : &t->soft[e->signal],
-				   &e->seen[e->signal], p);
+	if (looks_for_excess(e))
+		message = eviction_message_of_excess(a, e->account->available, p);
+	else
+		message = eviction_message(a, e->signal,
+					   hard ? &t->of[e->signal] : &t->soft[e->signal],
+					   &e->seen[e->signal], p);
 	log_warn("evicting a pod", LOG_STR("pod", metadata_name(a, p->pod)),
 		 LOG_STR("why", message));
 	err = agent_pods_evict(e->config.pods, uid, causes[eviction_signals[e->signal].condition],
@@ -280,7 +292,13 @@ static bool begin_action(struct eviction *e, const struct space_account *s, uint
 							 s->unit, space_lacking(s), on_acted, e });
 		return true;
 	}
-	e->signal = node_space_signal(e->config.space, s);
+	if (e->action == SPACE_EVICT_EXCEEDING) {
+		e->signal = EVICTION_NODEFS;
+		e->survey.claims_device = device;
+	} else {
+		e->signal = node_space_signal(e->config.space, s);
+		e->survey.claims_device = 0;
+	}
 	memcpy(e->survey.uses, s->uses, sizeof(s->uses));
 	return measure_pods(e, SURVEY_DISKS);
 }
@@ -390,9 +408,11 @@ struct eviction *eviction_open(const struct eviction_config *config)
 
 	e->config = *config;
 	e->events = events_open(config->client, config->clock, "kubelet", config->keys->name);
-	e->survey = (struct eviction_survey){
-		.runtime = config->runtime, .dir = config->keys->dir, .done = on_surveyed, .data = e
-	};
+	e->survey = (struct eviction_survey){ .runtime = config->runtime,
+					      .volumes = config->volumes,
+					      .dir = config->keys->dir,
+					      .done = on_surveyed,
+					      .data = e };
 	clock_timer_init(&e->check_timer, config->clock, on_check);
 	clock_timer_start(&e->check_timer, 0);
 	return e;

@@ -15,6 +15,7 @@ struct eviction_config {
 	struct clock *clock;
 	struct client *client;
 	struct pods *pods;
+	const struct pod_volumes *volumes;
 	struct pod_images *images;
 	struct runtime *runtime;
 	/* Thread that measures the files of pods. */

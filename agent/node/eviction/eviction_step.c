@@ -9,6 +9,7 @@
 
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_spec.h"
+#include "api/machinery/space/account.h"
 #include "api/machinery/timestamp.h"
 
 void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit, uint64_t needed)
@@ -140,6 +141,25 @@ const struct eviction_pod *eviction_choose(enum eviction_signal signal,
 	return first;
 }
 
+const struct eviction_pod *eviction_choose_exceeding(const struct eviction_pod *pods, size_t count)
+{
+	const struct eviction_pod *first = NULL;
+	uint64_t most = 0;
+
+	for (const struct eviction_pod *p = pods; p < pods + count; p++) {
+		const uint64_t excess =
+			p->claims_excess_bytes + (uint64_t)max(get_excess(EVICTION_NODEFS, p), 0);
+
+		if (excess > most && !admit_is_critical(p->pod)) {
+			first = p;
+			most = excess;
+		}
+	}
+	return first == NULL || space_is_negligible(SPACE_BYTES, first->claims_excess_bytes)
+		       ? NULL
+		       : first;
+}
+
 static const char *format_amount(struct arena *a, enum eviction_signal signal, uint64_t amount)
 {
 	bool bytes = signal == EVICTION_MEMORY || signal == EVICTION_NODEFS ||
@@ -268,6 +288,17 @@ static void append_containers(struct arena *a, enum eviction_signal signal,
 				   c->name, format_amount(a, signal, used),
 				   v != NULL ? value_cstr(a, v) : "0", resource);
 	}
+}
+
+const char *eviction_message_of_excess(struct arena *a, uint64_t available_bytes,
+				       const struct eviction_pod *pod)
+{
+	return arena_printf(
+		a,
+		"A disk of the node was about to fill, with %s available. The claims of "
+		"the pod exceed their size by %s. ",
+		format_amount(a, EVICTION_NODEFS, available_bytes),
+		format_amount(a, EVICTION_NODEFS, pod->claims_excess_bytes));
 }
 
 const char *eviction_message(struct arena *a, enum eviction_signal signal,

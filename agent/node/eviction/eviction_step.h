@@ -51,6 +51,7 @@ struct eviction_pod {
 	size_t container_count;
 	const struct eviction_volume *volumes;
 	size_t volume_count;
+	uint64_t claims_excess_bytes; /* What its claims have beyond their sizes. */
 };
 /*
  * Selects the pod to evict: pods above their requests first, then by priority, then by usage above
@@ -58,6 +59,13 @@ struct eviction_pod {
  */
 const struct eviction_pod *eviction_choose(enum eviction_signal signal,
 					   const struct eviction_pod *pods, size_t count);
+/*
+ * For a disk that is about to fill: the pod that most exceeds what it has claimed and requested,
+ * whatever its priority. NULL: its claims are not the reason, so eviction_choose decides.
+ */
+const struct eviction_pod *eviction_choose_exceeding(const struct eviction_pod *pods, size_t count);
+const char *eviction_message_of_excess(struct arena *a, uint64_t available_bytes,
+				       const struct eviction_pod *pod);
 /* Limit of ephemeral-storage of all containers together; 0 = none. */
 uint64_t eviction_disk_limit(const struct value *pod);
 /* sizeLimit of a volume in the pod's spec if it is an emptyDir on disk; 0 = none. */

@@ -9,8 +9,11 @@
 #include "agent/node/eviction/eviction_survey.h"
 
 #include "agent/storage/disk/mount.h"
+#include "agent/storage/volume/local_path.h"
+#include "agent/storage/volume/volume.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/sysinfo.h>
 
 #include "api/machinery/metadata.h"
@@ -99,6 +102,9 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 	p->pod = value_copy_deep(&s->arena, pod);
 	p->uid = metadata_uid(&s->arena, &p->pod);
 	add_volumes(s, p);
+	if (s->kind == SURVEY_DISKS && s->claims_device != 0)
+		p->claim_count =
+			volumes_list_directories(s->volumes, p->uid, &s->arena, &p->claims);
 	p->containers =
 		arena_zalloc(&s->arena, (value_count(value_path(pod, "spec.containers")) +
 					 value_count(value_path(pod, "spec.initContainers")) +
@@ -161,6 +167,23 @@ static void measure_volumes(struct surveyed_pod *p)
 			measure_plugin(p, d->d_name);
 }
 
+static void measure_claims(struct surveyed_pod *p, uint64_t device)
+{
+	for (size_t i = 0; i < p->claim_count; i++) {
+		const struct volume_directory *c = &p->claims[i];
+		struct disk_usage usage = { 0 };
+		int64_t bytes = c->bytes;
+		struct stat st;
+
+		if (stat(c->path, &st) != 0 || st.st_dev != device)
+			continue;
+		if (c->is_local_path)
+			bytes = max(bytes, local_path_read_size(c->path));
+		disk_usage_add(c->path, &usage);
+		p->claims_excess_bytes += usage.bytes - min(usage.bytes, (uint64_t)bytes);
+	}
+}
+
 static bool counts_use(const struct eviction_survey *s, enum space_use use)
 {
 	return s->kind == SURVEY_LIMITS || s->uses[use];
@@ -175,6 +198,7 @@ static void run_measure(struct loop_job *job)
 	for (size_t i = 0; i < s->pod_count; i++) {
 		struct surveyed_pod *p = &s->pods[i];
 
+		measure_claims(p, s->claims_device);
 		if (counts_use(s, SPACE_FOR_NODE))
 			measure_volumes(p);
 		for (size_t k = 0; k < p->container_count; k++) {
@@ -240,7 +264,8 @@ struct eviction_pod *eviction_survey_pods(struct eviction_survey *s)
 						 .containers = containers,
 						 .container_count = p->container_count,
 						 .volumes = p->volumes,
-						 .volume_count = p->volume_count };
+						 .volume_count = p->volume_count,
+						 .claims_excess_bytes = p->claims_excess_bytes };
 	}
 	return pods;
 }

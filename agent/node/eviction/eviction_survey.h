@@ -5,6 +5,7 @@
 
 #include "agent/node/eviction/eviction_step.h"
 #include "agent/pod/pod.h"
+#include "agent/storage/volume/volume_usage.h"
 #include "api/machinery/space/account.h"
 
 /* Reads memory and processes from a few kernel files. */
@@ -25,6 +26,9 @@ struct surveyed_pod {
 	size_t container_count;
 	struct eviction_volume *volumes; /* Volumes with a limit. */
 	size_t volume_count;
+	struct volume_directory *claims;
+	size_t claim_count;
+	uint64_t claims_excess_bytes;
 };
 enum survey_kind {
 	SURVEY_MEMORY, /* Also processes. */
@@ -33,10 +37,12 @@ enum survey_kind {
 };
 struct eviction_survey {
 	enum survey_kind kind;
-	bool uses[SPACE_USES]; /* For SURVEY_DISKS: only the files of these count. */
+	bool uses[SPACE_USES];  /* For SURVEY_DISKS: only the files of these count. */
+	uint64_t claims_device; /* For SURVEY_DISKS: claims on it are measured too; 0 = none. */
 	struct loop_job job;
 	struct arena arena; /* All other members. */
 	struct runtime *runtime;
+	const struct pod_volumes *volumes;
 	const char *dir;
 	struct surveyed_pod *pods;
 	size_t pod_count, pod_capacity;

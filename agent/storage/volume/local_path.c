@@ -73,6 +73,17 @@ static int64_t read_record(const char *path)
 	return text[0] != '\0' ? strtoll(text, NULL, 10) : -1;
 }
 
+int64_t local_path_read_size(const char *path)
+{
+	const char *name = strrchr(path, '/');
+	scoped_free char *record = NULL;
+
+	if (name == NULL)
+		return -1;
+	record = mem_printf("%.*s/.volumes%s", (int)(name - path), path, name);
+	return read_record(record);
+}
+
 static void add_kept(struct measurement *m, const char *name, struct disk_usage used)
 {
 	struct space_storage *s = &m->storage;

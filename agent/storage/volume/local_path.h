@@ -42,6 +42,9 @@ struct space_storage local_paths_storage(const struct local_paths *l);
 /* Counts the bytes of all kept volumes on its file system as free, not only its own. */
 void local_paths_share_space(struct local_paths *l, int64_t kept_bytes);
 
+/* The size that the volume with this directory has now; -1: unknown. Blocks; any thread. */
+int64_t local_path_read_size(const char *path);
+
 enum local_path_action {
 	LOCAL_PATH_CREATE, /* NO_SPACE: more than the free bytes. An existing volume is kept. */
 	LOCAL_PATH_GROW,   /* NOT_FOUND: there is no such volume. */

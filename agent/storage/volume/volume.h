@@ -51,6 +51,9 @@ void volumes_set_node(struct pod_volumes *v, const struct value *node);
 /* How full the claims of running pods were at most half a minute ago. u is borrowed for the call. */
 void volumes_each_usage(const struct pod_volumes *v,
 			void (*fn)(void *data, const struct volume_usage *u), void *data);
+/* The directories that the pod with this uid may write to as claims. Returns their number. */
+size_t volumes_list_directories(const struct pod_volumes *v, const char *uid, struct arena *a,
+				struct volume_directory **ret);
 /* Appends the number of volumes by plugin (volume_metrics.c). */
 void volumes_write_metrics(const struct pod_volumes *v, struct buf *out);
 /* Ends the watches; mounts stay for the next start. Waiting requests fail with CANCELED. Calls

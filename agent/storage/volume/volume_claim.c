@@ -13,6 +13,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/replicated.h"
 #include "api/machinery/node_match.h"
+#include "api/machinery/quantity.h"
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/log.h"
@@ -406,6 +407,14 @@ static void apply_options_annotation(struct arena *a, struct value *pv)
 	value_set(a, value_need_object(a, pv, "spec"), "mountOptions", list);
 }
 
+static int64_t read_capacity(const struct value *spec)
+{
+	struct quantity q = { 0 };
+
+	err_free(quantity_parse(value_bytes(value_path(spec, "capacity.storage")), &q));
+	return quantity_value(&q);
+}
+
 /* A CSI volume is being mounted, or a Secret read, when this returns NULL and *ret_waits is true. */
 static struct err *read_volume(struct claim *k, struct bytes body, bool *ret_waits)
 {
@@ -469,6 +478,7 @@ static struct err *read_volume(struct claim *k, struct bytes body, bool *ret_wai
 				    LOCAL_PATH_PROVISIONED_BY);
 	/* The built-in provisioner completes the expansion of its volumes itself. */
 	k->expands = k->local && !k->is_local_path;
+	k->bytes = read_capacity(spec);
 	k->path = mem_text(value_get_bytes(source, "path"));
 	k->type = mem_text(value_get_bytes(source, "type"));
 	k->fs_type = mem_text(value_get_bytes(source, "fsType"));

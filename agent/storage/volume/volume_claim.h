@@ -51,6 +51,9 @@ const char *volume_claims_path(const struct volume_claims *c, const char *volume
 /* Adds the claims with a file system that is mounted. pod_uid is borrowed for the call. */
 void volume_claims_add_usage(const struct volume_claims *c, const char *pod_uid,
 			     struct volume_survey *s);
+/* See volumes_list_directories. */
+size_t volume_claims_list_directories(const struct volume_claims *c, struct arena *a,
+				      struct volume_directory **ret);
 /* The groups that the PersistentVolumes name by annotation; returns their number. */
 size_t volume_claims_groups(const struct volume_claims *c, struct arena *a, uint32_t **ret);
 /* volumeMode Block. */

@@ -20,7 +20,8 @@ struct claim {
 	char *type;         /* Type of a hostPath. */
 	const char *plugin; /* Of the PersistentVolume, for metrics; NULL = not known. */
 	char *fs_type, *options;
-	int64_t gid; /* Of pv.beta.kubernetes.io/gid; -1 = none. */
+	int64_t gid;   /* Of pv.beta.kubernetes.io/gid; -1 = none. */
+	int64_t bytes; /* The capacity of a directory when the pod started. */
 	bool local, block;
 	bool expands;    /* Its claim gets its new size from the node. */
 	bool is_export;  /* path is "server:/path". */

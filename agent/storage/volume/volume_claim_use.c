@@ -64,6 +64,20 @@ void volume_claims_add_usage(const struct volume_claims *c, const char *pod_uid,
 	}
 }
 
+size_t volume_claims_list_directories(const struct volume_claims *c, struct arena *a,
+				      struct volume_directory **ret)
+{
+	size_t count = 0;
+
+	*ret = arena_alloc(a, (c->count + 1) * sizeof(**ret));
+	for (const struct claim *k = c->items; k < c->items + c->count; k++) {
+		if (k->bytes > 0 && k->path != NULL && !k->block && !k->read_only)
+			(*ret)[count++] = (struct volume_directory){ arena_strdup(a, k->path),
+								     k->bytes, k->is_local_path };
+	}
+	return count;
+}
+
 static bool is_slow(const struct claim *k)
 {
 	return k->is_export || k->local || k->disk != NULL;

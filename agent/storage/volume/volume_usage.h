@@ -19,6 +19,13 @@ struct volume_usage {
 	bool has_health, is_abnormal; /* volume_condition of a CSI driver. */
 };
 
+/* A claim that is a directory of the node, and so can exceed its size. */
+struct volume_directory {
+	const char *path;
+	int64_t bytes;      /* Its size when the pod started. */
+	bool is_local_path; /* local_path_read_size knows of later expansions. */
+};
+
 struct volume_survey;
 /* `list` calls volume_survey_add for every claim. `ended` follows volume_survey_stop. */
 struct volume_survey *volume_survey_new(struct loop *loop,

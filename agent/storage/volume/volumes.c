@@ -711,6 +711,16 @@ void volumes_each_usage(const struct pod_volumes *base,
 	volume_survey_each(container_of(base, const struct volumes, base)->survey, fn, data);
 }
 
+size_t volumes_list_directories(const struct pod_volumes *base, const char *uid, struct arena *a,
+				struct volume_directory **ret)
+{
+	const struct volumes *v = container_of(base, const struct volumes, base);
+	const struct volume_pod *p = map_get(&v->pods, BYTES_STR(uid));
+
+	*ret = NULL;
+	return p != NULL ? volume_claims_list_directories(p->claims, a, ret) : 0;
+}
+
 struct pod_volumes *volumes_open(const struct volumes_config *config)
 {
 	struct volumes *v = NEW(struct volumes);

@@ -144,6 +144,13 @@ static bool may_remove_images(const struct space_account *s)
 	return s->uses[SPACE_FOR_IMAGES] && (!s->keeps_images || need_for_pods(s).amount > 0);
 }
 
+/* A separate disk for claims has no threshold by which an eviction could be due. */
+static bool enforces_claims(const struct space_account *s)
+{
+	return s->unit == SPACE_BYTES && space_is_critical(s) && !s->awaits_victim &&
+	       (s->uses[SPACE_FOR_NODE] ? need_for_pods(s).amount > 0 : s->uses[SPACE_FOR_CLAIMS]);
+}
+
 enum space_action space_next_action(const struct space_account *s, enum space_action from)
 {
 	if (space_lacking(s) == 0)
@@ -152,7 +159,11 @@ enum space_action space_next_action(const struct space_account *s, enum space_ac
 		return SPACE_REMOVE_IMAGES;
 	if (from <= SPACE_REMOVE_LOGS && s->uses[SPACE_FOR_LOGS])
 		return SPACE_REMOVE_LOGS;
-	if (need_for_pods(s).amount == 0 || (s->is_erasing && s->erasing_ms < PURGE_MS))
+	if (s->is_erasing && s->erasing_ms < PURGE_MS)
+		return SPACE_NO_ACTION;
+	if (from <= SPACE_EVICT_EXCEEDING && enforces_claims(s))
+		return SPACE_EVICT_EXCEEDING;
+	if (need_for_pods(s).amount == 0)
 		return SPACE_NO_ACTION;
 	if (from <= SPACE_EVICT_HOLDER)
 		return SPACE_EVICT_HOLDER;

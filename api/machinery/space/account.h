@@ -23,9 +23,10 @@ enum space_use {
 /* The cheapest loss comes first. Kept volumes go by space_find_need. */
 enum space_action {
 	SPACE_REMOVE_IMAGES,
-	SPACE_REMOVE_LOGS,  /* Of finished pods. */
-	SPACE_EVICT_HOLDER, /* A pod that has files there. */
-	SPACE_EVICT_ANY,    /* It may write where nothing is measured, such as a hostPath. */
+	SPACE_REMOVE_LOGS,     /* Of finished pods. */
+	SPACE_EVICT_EXCEEDING, /* A pod whose claims have more than their size. */
+	SPACE_EVICT_HOLDER,    /* A pod that has files there. */
+	SPACE_EVICT_ANY,       /* It may write where nothing is measured, such as a hostPath. */
 	SPACE_NO_ACTION,
 };
 

@@ -199,6 +199,39 @@ TEST(eviction_step, ranks_pods)
 	CHECK(eviction_choose(EVICTION_MEMORY, left, n) == NULL);
 }
 
+TEST(eviction_step, stops_the_pod_that_most_exceeds_its_claims)
+{
+	static const struct {
+		struct {
+			int priority;
+			uint64_t claims_excess, files;
+		} pods[2];
+		int chosen; /* -1 = none. */
+	} table[] = {
+		{ { { 0, 5 * MIB }, { 0, 9 * MIB } }, 1 },
+		{ { { 0, 5 * MIB }, { 1000, 9 * MIB } }, 1 },
+		{ { { 0, 5 * MIB }, { 2000000000, 9 * MIB } }, 0 },
+		{ { { 0, 5 * MIB }, { 0, 0, 2 * MIB } }, 0 },
+		{ { { 0, 5 * MIB }, { 0, 0, 9 * MIB } }, -1 },
+		{ { { 0, 4096 }, { 0, 0 } }, -1 },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		struct eviction_pod pods[2];
+		const struct eviction_pod *p;
+
+		for (size_t k = 0; k < ARRAY_SIZE(pods); k++)
+			pods[k] = (struct eviction_pod){
+				.pod = pod_of(&a, "p", "1Mi", table[i].pods[k].priority),
+				.disk.bytes = table[i].pods[k].files,
+				.claims_excess_bytes = table[i].pods[k].claims_excess
+			};
+		p = eviction_choose_exceeding(pods, ARRAY_SIZE(pods));
+		CHECK_INT(p != NULL ? p - pods : -1, table[i].chosen);
+	}
+}
+
 TEST(eviction_step, checks_limits_of_ephemeral_storage)
 {
 	static const struct {

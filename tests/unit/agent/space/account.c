@@ -93,6 +93,43 @@ TEST(space_account, kept_volumes_go_after_holders_and_before_other_pods)
 	}
 }
 
+TEST(space_account, claims_may_exceed_their_size_until_the_disk_is_critical)
+{
+	static const struct {
+		struct space_account s; /* GiB, of 100. */
+		enum space_action action;
+	} cases[] = {
+		{ { .available = 2, .target = 10, .uses[SPACE_FOR_NODE] = true },
+		  SPACE_EVICT_HOLDER },
+		{ { .available = 1, .target = 10, .uses[SPACE_FOR_NODE] = true },
+		  SPACE_EVICT_EXCEEDING },
+		{ { .available = 1,
+		    .target = 10,
+		    .uses[SPACE_FOR_NODE] = true,
+		    .awaits_victim = true },
+		  SPACE_EVICT_HOLDER },
+		/* Eviction is turned off. */
+		{ { .available = 1, .uses[SPACE_FOR_NODE] = true }, SPACE_NO_ACTION },
+		/* A disk only for claims. */
+		{ { .available = 2 }, SPACE_NO_ACTION },
+		{ { .available = 1 }, SPACE_EVICT_EXCEEDING },
+		{ { .available = 1, .is_erasing = true }, SPACE_NO_ACTION },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct space_account s = cases[i].s;
+
+		s.capacity = 100 * GIB;
+		s.available *= GIB;
+		s.target *= GIB;
+		s.kept = 5 * GIB;
+		s.uses[SPACE_FOR_CLAIMS] = true;
+		CHECK_INT(space_next_action(&s, SPACE_REMOVE_IMAGES), cases[i].action);
+		if (cases[i].action == SPACE_EVICT_EXCEEDING) /* Kept volumes go after that. */
+			CHECK_INT(space_find_need(&s, SPACE_EVICT_EXCEEDING).amount, 0);
+	}
+}
+
 TEST(space_account, pods_that_hold_little_of_what_is_lacking_stay)
 {
 	static const struct {

@@ -158,6 +158,10 @@ static bool take_action(struct layout *l, struct disk *d, enum space_action acti
 		return false;
 	}
 	check_nothing_is_cheaper(l, d);
+	if (action == SPACE_EVICT_EXCEEDING) { /* The pods of these layouts have no claims. */
+		CHECK(d->available < find_critical(l, d));
+		return false;
+	}
 	CHECK(d->available < find_threshold(l, d));
 	if (action == SPACE_EVICT_ANY)
 		CHECK(d->available < find_critical(l, d) && find_holder(l, d) == NULL);
