@@ -212,8 +212,6 @@ struct err *run_user_create(struct call *call)
 	TRY(check_name("user", name));
 	if (!call_has(call, "out") && strchr(name, '/') != NULL)
 		return err_new(ERR_BAD_REQUEST, "option '--out' is required for this name");
-	if (call_has(call, "cluster-role") && !call_has(call, "namespace"))
-		return err_new(ERR_BAD_REQUEST, "option '--cluster-role' needs '--namespace'");
 	o.colleague = (struct colleague){ name, call_text(call, "namespace"),
 					  call_text(call, "cluster-role"), o.ttl_s };
 	TRY(check_output(&o, call, out));

@@ -71,8 +71,6 @@ static struct err *apply_options(struct backup_call *c)
 	struct backup_settings *s = &c->own.settings;
 	const size_t keep = (size_t)call_number(c->call, "keep") ?: s->keep;
 
-	if (call_has(c->call, "on") && call_has(c->call, "off"))
-		return err_new(ERR_BAD_REQUEST, "options '--on' and '--off' exclude each other");
 	if (call_has(c->call, "on") || call_has(c->call, "off"))
 		s->off = call_has(c->call, "off");
 	s->interval_ms = call_number(c->call, "interval") ?: s->interval_ms;

@@ -9,6 +9,8 @@
 #include "daemon/client/query.h"
 #include "daemon/client/terminal.h"
 
+#define UNUSED_REASON "needs a key of the masters for '--unused-for'"
+
 /* [fields: unchecked] */
 static struct err *describe_keys(struct rotation *r, struct listing *l, struct value *json)
 {
@@ -100,7 +102,9 @@ struct err *run_certs(struct call *call)
 			      .force = call_has(call, "force") };
 
 	if (strcmp(verb, "status") == 0)
-		return masters_find(call, &m) ?: print_status(&r, call_wants_json(call));
+		return masters_find_local(
+			       call, call_is_given(call, "unused-for") ? UNUSED_REASON : NULL, &m)
+			       ?: print_status(&r, call_wants_json(call));
 	TRY(masters_find_local(call, "needs the private keys of the cluster's CAs", &m));
 	TRY(rotation_open(&r));
 	if (strcmp(verb, "rotate-ca") == 0) {

@@ -112,10 +112,6 @@ static struct err *show_namespace(struct call *call, const char *ns)
 	struct request_target api;
 	struct value report;
 
-	if (call_has(call, "node") || call_is_given(call, "grace"))
-		return err_new(
-			ERR_BAD_REQUEST,
-			"'--node' and '--grace' are only for an examination of the whole cluster");
 	if (!format_ok(FORMAT_DNS1123_LABEL, BYTES_STR(ns)))
 		return err_new(ERR_BAD_REQUEST, "'%s' is not a valid namespace", ns);
 	TRY(masters_find(call, &masters));

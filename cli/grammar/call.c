@@ -8,6 +8,7 @@
 struct option_value {
 	const char *text;
 	int64_t number;
+	const char *typed; /* Differs from the text for a MOMENT. */
 	bool is_preset;
 };
 
@@ -69,9 +70,13 @@ static struct err *set_value(struct call *call, const struct command_option *o, 
 	if ((text == NULL) != (o->type == OPTION_FLAG))
 		return err_new(ERR_BAD_REQUEST, "%s %s value", what,
 			       text == NULL ? "requires a" : "takes no");
+	/* The message lacks the values, which may be tokens. */
+	if (o->type != OPTION_LIST && text != NULL && v->typed != NULL &&
+	    strcmp(v->typed, text) != 0)
+		return err_new(ERR_BAD_REQUEST, "%s is given twice, with different values", what);
 	if (o->type == OPTION_LIST)
 		text = arena_printf(call->a, "%s%s,", v->text ?: "", text);
-	*v = (struct option_value){ .text = text ?: "" };
+	*v = (struct option_value){ .text = text ?: "", .typed = text };
 	if (o->type == OPTION_DURATION)
 		return read_duration(call->a, what, o, v);
 	if (o->type == OPTION_MOMENT)
@@ -145,6 +150,76 @@ static struct err *check_arguments(const struct line *l, const struct command *c
 	return NULL;
 }
 
+/* ---- combinations ---- */
+
+static bool is_argument(const char *term)
+{
+	return term[0] >= 'A' && term[0] <= 'Z';
+}
+
+static bool has_term(const struct call *call, const char *term)
+{
+	if (is_argument(term)) {
+		for (size_t i = 0; call->arguments[i] != NULL; i++) {
+			if (strcmp(command_argument(call->a, call->command, i), term) == 0)
+				return true;
+		}
+		return false;
+	}
+	for (char *rest = arena_strdup(call->a, term); rest != NULL;) {
+		if (!call_is_given(call, strsep(&rest, "+")))
+			return false;
+	}
+	return true;
+}
+
+static const char *describe_term(struct arena *a, const char *term)
+{
+	const char *plus = strchr(term, '+');
+
+	if (is_argument(term))
+		return arena_printf(a, "the argument %s", term);
+	if (plus == NULL)
+		return arena_printf(a, "'--%s'", term);
+	return arena_printf(a, "both '--%.*s' and '--%s'", (int)(plus - term), term, plus + 1);
+}
+
+static struct err *check_rule(const struct call *call, const struct option_rule *rule,
+			      const char *name)
+{
+	const char *needed = NULL;
+
+	for (char *rest = arena_strdup(call->a, rule->others); rest != NULL;) {
+		const char *term = strsep(&rest, " "), *text = describe_term(call->a, term);
+
+		if (has_term(call, term))
+			return rule->kind == RULE_NEEDS
+				       ? NULL
+				       : err_new(ERR_BAD_REQUEST,
+						 "option '--%s' cannot be used with %s", name,
+						 text);
+		needed = needed != NULL ? arena_printf(call->a, "%s or %s", needed, text) : text;
+	}
+	return rule->kind == RULE_EXCLUDES
+		       ? NULL
+		       : err_new(ERR_BAD_REQUEST, "option '--%s' needs %s", name, needed);
+}
+
+static struct err *check_rules(const struct call *call)
+{
+	for (const struct option_rule *rule = option_rules; rule->command != NULL; rule++) {
+		if (strcmp(rule->command, call->command->name) != 0)
+			continue;
+		for (char *rest = arena_strdup(call->a, rule->options); rest != NULL;) {
+			const char *name = strsep(&rest, " ");
+
+			if (call_is_given(call, name))
+				TRY(check_rule(call, rule, name));
+		}
+	}
+	return NULL;
+}
+
 struct err *call_bind(const struct line *l, const struct command *c, int64_t now_ms,
 		      struct call *ret)
 {
@@ -172,7 +247,7 @@ struct err *call_bind(const struct line *l, const struct command *c, int64_t now
 				       "option '--%s' is required (see 'tripod %s --help')",
 				       o->name, c->name);
 	}
-	return check_arguments(l, c);
+	return check_arguments(l, c) ?: check_rules(ret);
 }
 
 /* ---- for the commands ---- */

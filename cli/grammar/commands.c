@@ -27,9 +27,27 @@
 	{ name, NULL, summary, function, .arguments = words, text, examples, OPTIONS(__VA_ARGS__) },
 #define DISRUPTS(function)            function, .harm = HARM_DISRUPTS
 #define DESTROYS(function, how, what) function, .harm = HARM_##how, .loss = what
+#define NEEDS(...)
+#define EXCLUDES(...)
 /* clang-format on */
 
 const struct command commands[] = {
+#include "cli/grammar/commands.tbl"
+	{ 0 }
+};
+
+#undef NOUN
+#undef COMMAND
+#undef VERB
+#undef NEEDS
+#undef EXCLUDES
+#define NOUN(...)
+#define COMMAND(...)
+#define VERB(...)
+#define NEEDS(...)    { RULE_NEEDS, __VA_ARGS__ },
+#define EXCLUDES(...) { RULE_EXCLUDES, __VA_ARGS__ },
+
+const struct option_rule option_rules[] = {
 #include "cli/grammar/commands.tbl"
 	{ 0 }
 };

@@ -53,9 +53,22 @@ struct command {
 	const char *usual_verb; /* What a noun alone means; NULL: its help. It must only read. */
 };
 
+/*
+ * Where an option would have no effect. `options` and `others` are lists of options of the command.
+ * Among the others, "a+b" is both options, and a word in capitals is that argument.
+ */
+struct option_rule {
+	enum {
+		RULE_NEEDS,
+		RULE_EXCLUDES
+	} kind; /* Each option needs one of the others, or excludes all. */
+	const char *command, *options, *others;
+};
+
 /* ---- commands.c ---- */
 
-extern const struct command commands[]; /* Ends with one without a name. */
+extern const struct command commands[];         /* Ends with one without a name. */
+extern const struct option_rule option_rules[]; /* Ends with one without a command. */
 const struct command *command_find(const char *name);
 /* `noun` NULL: is it a first word? */
 bool command_is_below(const struct command *c, const struct command *noun);

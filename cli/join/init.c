@@ -144,6 +144,42 @@ static bool will_prefer_crun(const struct init_options *o)
 	return value_true(value_get(&o->seed, k->name) ?: &by_default);
 }
 
+/* [fields: unchecked] */
+static struct err *check_options_again(struct installation *m, const struct init_options *o,
+				       const struct config *c)
+{
+	const char *const options[][3] = {
+		{ "cni", o->cni, c->cni },
+		{ "service-proxy", o->service_proxy, c->service_proxy },
+		{ "pod-network", o->pod_network, c->pod_network },
+		{ "name", o->setup.name, c->name },
+		{ "address", o->setup.address, c->self->address },
+		{ "cluster-name", o->cluster, c->cluster },
+		{ "virtual-ip", o->virtual_ip, value_get_cstr(&m->arena, &c->values, "virtualIP") },
+		{ "service-cidr", o->service_cidr, c->network.services.text },
+		{ "pod-cidr", o->pod_cidr, c->network.pods.text },
+		{ "role", o->role, installation_has(m, INSTALLATION_AGENT) ? "both" : o->role },
+		{ "no-encryption", o->no_encryption ? "given" : NULL,
+		  c->encrypt_secrets ? NULL : "given" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
+		TRY(setup_check_same(options[i][0], options[i][1], options[i][2]));
+	return NULL;
+}
+
+/* Only the running master knows whether it takes backups. */
+static struct err *check_backups_are_off(struct installation *m)
+{
+	struct own_backups o = { 0 };
+	struct err *e = masters_open_master(installation_config(m, "master.json"), &o.masters) ?: masters_open_api(&o.masters, &o.master) ?: own_backups_read(&o);
+
+	if (e == NULL && o.configured && !o.settings.off)
+		e = setup_check_same("no-backups", "given", NULL);
+	masters_deinit(&o.masters);
+	return e;
+}
+
 /*
  * Reads the cluster from the configuration of a machine that was set up before. [fields: unchecked]
  */
@@ -152,6 +188,7 @@ static struct err *read_cluster(struct installation *m, struct init_options *o,
 {
 	struct setup *s = &o->setup;
 	struct config config;
+	struct err *e;
 
 	TRY(config_load_master(installation_config(m, "master.json"), &config));
 	*c = (struct setup_cluster){ .name = arena_strdup(&m->arena, config.cluster),
@@ -165,22 +202,11 @@ static struct err *read_cluster(struct installation *m, struct init_options *o,
 			};
 	}
 	c->settings = value_copy_deep(&m->arena, &config.values);
-	setup_warn_unused("cni", o->cni, config.cni);
-	setup_warn_unused("service-proxy", o->service_proxy, config.service_proxy);
-	setup_warn_unused("pod-network", o->pod_network, config.pod_network);
-	setup_warn_unused("name", s->name, config.name);
-	setup_warn_unused("address", s->address, config.self->address);
-	setup_warn_unused("cluster-name", o->cluster, config.cluster);
-	setup_warn_unused("virtual-ip", o->virtual_ip,
-			  value_get_cstr(&m->arena, &c->settings, "virtualIP"));
-	setup_warn_unused("service-cidr", o->service_cidr, config.network.services.text);
-	setup_warn_unused("pod-cidr", o->pod_cidr, config.network.pods.text);
-	setup_warn_unused("no-backups", o->no_backups ? "given" : NULL, NULL);
-	setup_warn_unused("no-encryption", o->no_encryption ? "given" : NULL, NULL);
+	e = check_options_again(m, o, &config);
 	s->name = arena_strdup(&m->arena, config.name);
 	s->address = arena_strdup(&m->arena, config.self->address);
 	config_deinit(&config);
-	return NULL;
+	return e;
 }
 
 /* Of the roles that the machine lacks. */
@@ -283,7 +309,6 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	struct value names = value_list();
 	struct setup_cluster c;
 
-	merge_options(&m->arena, o);
 	TRY(installation_check_whole(m));
 	TRY(setup_node_options_check(m, &o->setup));
 	if (o->tls_sans != NULL)
@@ -296,10 +321,12 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 		/* Before the address is read for the kubeconfig. */
 		TRY(follow_master_address(installation_config(m, "master.json"), m->ready_s));
 		TRY(read_cluster(m, o, &c));
+		merge_options(&m->arena, o);
 		progress("this machine is a master of cluster %s: starting what does not run",
 			 c.name);
 		o->setup.node &= o->role != NULL; /* A master becomes a node only on request. */
 	} else {
+		merge_options(&m->arena, o);
 		TRY(choose_names(m, o));
 		merge_options(&m->arena, o);
 		TRY(config_settings_check(&m->arena, &o->seed));
@@ -309,6 +336,8 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	}
 	TRY(write_files(m, o, &c));
 	TRY(start_master(m));
+	if (again && o->no_backups)
+		TRY(check_backups_are_off(m));
 	if (has_seed)
 		TRY(apply_seed(m, o));
 	TRY(names_add(installation_config(m, "master.json"), &names));

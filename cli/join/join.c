@@ -21,6 +21,7 @@
 #include "cli/join/join_token.h"
 #include "cli/join/members.h"
 #include "cli/join/setup.h"
+#include "daemon/config/config.h"
 #include "daemon/config/config_file.h"
 #include "daemon/identity.h"
 #include "daemon/own_address.h"
@@ -428,6 +429,24 @@ static bool has_tunnel(struct installation *m)
 	return e == NULL && value_true(value_get(&config, "tunnel"));
 }
 
+/* An agent has a list with an address of each IP family. */
+static struct err *check_same_address(struct installation *m, const char *given)
+{
+	const char *present;
+	struct config c;
+
+	TRY(own_address_check(&m->arena, &given));
+	if (installation_has(m, INSTALLATION_MASTER)) {
+		TRY(config_load(installation_config(m, "master.json"), &c));
+		present = arena_strdup(&m->arena, c.self->address);
+		config_deinit(&c);
+	} else {
+		TRY(installation_text(m, INSTALLATION_AGENT, "address", &present));
+		present = arena_strndup(&m->arena, present, strcspn(present, ","));
+	}
+	return setup_check_same("address", given, present);
+}
+
 /*
  * A second call: it must not succeed for another cluster than that of the token. [fields: unchecked]
  */
@@ -441,14 +460,16 @@ static struct err *check_repeated(struct joiner *j, const struct join_options *o
 	struct err *e;
 
 	TRY(installation_text(m, d, "name", &name));
-	setup_warn_unused("name", o->setup.name, name);
-	setup_warn_unused("role", o->role,
-			  d == INSTALLATION_AGENT                   ? "node"
-			  : installation_is_witness(m)              ? "witness"
-			  : installation_has(m, INSTALLATION_AGENT) ? "both"
-								    : "master");
+	TRY(setup_check_same("name", o->setup.name, name));
+	TRY(setup_check_same("role", o->role,
+			     d == INSTALLATION_AGENT                   ? "node"
+			     : installation_is_witness(m)              ? "witness"
+			     : installation_has(m, INSTALLATION_AGENT) ? "both"
+								       : "master"));
+	if (o->setup.address != NULL)
+		TRY(check_same_address(m, o->setup.address));
 	if (o->setup.tunnel && !has_tunnel(m))
-		setup_warn_unused("tunnel", "true", NULL);
+		TRY(setup_check_same("tunnel", "true", NULL));
 	if (o->token == NULL && o->token_file == NULL)
 		return NULL;
 	TRY(read_token(j, o));

@@ -56,8 +56,7 @@ static struct err *check_runtime(struct installation *m, const struct setup *s)
 		return err_new(ERR_BAD_REQUEST, "it is only for nodes");
 	if (installation_has(m, INSTALLATION_AGENT)) {
 		TRY(installation_text(m, INSTALLATION_AGENT, "runtime", &found));
-		setup_warn_unused("runtime", s->runtime, found);
-		return NULL;
+		return setup_check_same("runtime", s->runtime, found);
 	}
 	if (cri_socket_of(s->runtime) != NULL)
 		return cri_read_version(&m->arena, cri_socket_of(s->runtime), &found);
@@ -82,7 +81,7 @@ struct err *setup_node_options_check(struct installation *m, const struct setup 
 		return err_new(ERR_BAD_REQUEST, "option '--external-ip' is only for nodes");
 	if (installation_has(m, INSTALLATION_AGENT)) {
 		TRY(installation_text(m, INSTALLATION_AGENT, "externalIP", &present));
-		setup_warn_unused("external-ip", s->external_ip, present);
+		TRY(setup_check_same("external-ip", s->external_ip, present));
 	}
 	return err_wrap(machine_addresses_parse(s->external_ip, addresses),
 			"option '--external-ip'");
@@ -216,12 +215,14 @@ struct err *setup_write_configs(struct installation *m, const struct setup *s,
 	return installation_configure(m, votes ? &master : NULL, s->node ? &agent : NULL);
 }
 
-void setup_warn_unused(const char *option, const char *given, const char *present)
+struct err *setup_check_same(const char *option, const char *given, const char *present)
 {
-	if (given != NULL && (present == NULL || strcmp(given, present) != 0))
-		progress("warning: option '--%s' has no effect on a machine that is set up; the "
-			 "configuration in its files applies",
-			 option);
+	if (given == NULL || (present != NULL && strcmp(given, present) == 0))
+		return NULL;
+	return err_new(ERR_CONFLICT,
+		       "option '--%s' has no effect on a machine that is set up otherwise; without "
+		       "it, the command starts the machine as it is",
+		       option);
 }
 
 struct err *setup_write_kubeconfig(struct installation *m, const struct setup *s,

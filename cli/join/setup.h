@@ -49,8 +49,8 @@ struct err *setup_check_machine(struct installation *m, const struct setup *s,
 /* Writes the files of the roles that `s` has. */
 struct err *setup_write_configs(struct installation *m, const struct setup *s,
 				const struct setup_cluster *c) MUST_CHECK;
-/* For a second call: warns if the option is given, and not with the value that the machine has (NULL: none). */
-void setup_warn_unused(const char *option, const char *given, const char *present);
+/* For a second call: refuses an option that is given, and not with the value that the machine has (NULL: none). */
+struct err *setup_check_same(const char *option, const char *given, const char *present) MUST_CHECK;
 /* Marks the node of a master as `control-plane`, which kubectl shows as its role. */
 struct err *setup_label_node(struct installation *m) MUST_CHECK;
 /* Completes "the node is" after a run of the test pod. CONFLICT: pods cannot start. */

@@ -316,9 +316,6 @@ struct err *run_get(struct call *call)
 				       .watch = call_has(call, "watch") } };
 	struct err *e;
 
-	if (call_has(call, "revision") + call_has(call, "at") + g.words.watch > 1)
-		return err_new(ERR_BAD_REQUEST,
-			       "'--revision', '--at' and '--watch' exclude each other");
 	e = prepare_calls(&g, call) ?: show_objects(&g);
 	buf_deinit(&g.printer.rows);
 	state_client_deinit(&g.client);

@@ -174,8 +174,6 @@ static struct err *show_history(struct lister *l, char **rest)
 		TRY(state_client_split(l->call, &kind, &name));
 	if (all && name[0] != '\0')
 		return err_new(ERR_BAD_REQUEST, "a name and '--all-namespaces' exclude each other");
-	if (l->brief && (l->diff || l->show_secrets))
-		return err_new(ERR_BAD_REQUEST, "'--brief' excludes '--diff' and '--show-secrets'");
 	TRY(state_client_init(&l->client, l->call));
 	l->name.name = (char *)name;
 	if (kind != NULL)

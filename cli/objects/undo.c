@@ -93,9 +93,9 @@ static struct err *undo_deletions(struct undoer *u)
 
 	if (u->call->arguments[0] != NULL)
 		TRY(state_client_split(u->call, &kind, &name));
-	if (name[0] != '\0' || u->force || u->revision != 0 || u->ns[0] == '\0')
-		return err_new(ERR_BAD_REQUEST, "'--deleted-since' excludes a name, an empty "
-						"namespace, '--force' and '--revision'");
+	if (name[0] != '\0' || u->ns[0] == '\0')
+		return err_new(ERR_BAD_REQUEST,
+			       "'--deleted-since' excludes a name and an empty namespace");
 	TRY(state_client_init(&u->client, u->call));
 	if (kind != NULL)
 		TRY(state_client_find_kind(&u->client, kind, u->ns, &u->name));
@@ -147,8 +147,6 @@ struct err *run_undo(struct call *call)
 			    .request = TRIPOD__V1__UNDO_REQUEST__INIT };
 	struct err *e;
 
-	if (u.labels != NULL && u.since == NULL)
-		return err_new(ERR_BAD_REQUEST, "'--selector' needs '--deleted-since'");
 	e = (u.since != NULL ? undo_deletions : undo_change)(&u);
 	state_client_deinit(&u.client);
 	return e;

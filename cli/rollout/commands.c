@@ -113,6 +113,8 @@ struct err *run_machines_restart(struct call *call)
 		return err_new(ERR_BAD_REQUEST, "give either --all or the names of machines");
 	if (verb == NULL)
 		return start_plan(call, REBOOT_VERB(RESTART), !has_names && !call_has(call, "all"));
+	if (call_has(call, "no-wait") && verb->mode == FOLLOW_NOT)
+		return err_new(ERR_BAD_REQUEST, "--no-wait cannot be used with '%s'", verb->word);
 	if (call->arguments[1] != NULL)
 		return err_new(ERR_BAD_REQUEST, "'%s' takes no names of machines", verb->word);
 	for (size_t i = 0; i < ARRAY_SIZE(of_start); i++) {

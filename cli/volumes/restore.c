@@ -543,13 +543,10 @@ struct err *run_volumes_restore(struct call *call)
 	if (lost == (call->arguments[0] != NULL))
 		return err_new(ERR_BAD_REQUEST, "give either a claim or '--lost'");
 	TRY(claim_call_open(call, &masters, &c));
-	if (lost && (call_has(call, "as") || call_has(call, "size") ||
-		     (call_has(call, "backup") && !wants_latest(&c))))
+	if (lost && call_has(call, "backup") && !wants_latest(&c))
+		return err_new(ERR_BAD_REQUEST, "the ID of a backup needs a claim");
+	if (call_has(call, "together") && wants_latest(&c))
 		return err_new(ERR_BAD_REQUEST,
-			       "'--as', '--size' and the ID of a backup need a claim");
-	if (call_has(call, "together") &&
-	    (lost || call_has(call, "as") || call_has(call, "size") || wants_latest(&c)))
-		return err_new(ERR_BAD_REQUEST, "'--together' cannot be combined with '--lost', "
-						"'--as', '--size' or '--backup latest'");
+			       "option '--together' cannot be used with '--backup latest'");
 	return lost ? restore_lost(&c) : restore_claim(&c);
 }

@@ -26,7 +26,7 @@ class Cluster(Lab):
         super().__init__(tempfile.mkdtemp(prefix=f"tripod-bench-{name}.", dir="/tmp"), build)
 
     def up(self, *options):
-        super().up("--agents", "0", *options)
+        super().up(*options, *(() if "--agents" in options else ("--agents", "0")))
         self.hosts = list(self.addresses.values())
         self.pids = [self.pid_of(name) for name in self.addresses]
 

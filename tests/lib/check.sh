@@ -149,3 +149,15 @@ finds_nothing() {
 has_go() {
 	output_has 'go1\.27' go list -f '{{context.ReleaseTags}}' runtime &>/dev/null
 }
+
+# with_defaults [OPTION VALUE]... -- COMMAND...: adds each option that the command lacks, since
+# tripod refuses two values for one option.
+with_defaults() {
+	local with_defaults=()
+
+	while [ "$1" != -- ]; do
+		[[ " ${*:3} " = *" $1 "* ]] || with_defaults+=("$1" "$2")
+		shift 2
+	done
+	"${@:2}" "${with_defaults[@]}"
+}

@@ -61,7 +61,7 @@ lab_up() {
 	tripod lab up --cluster "$DIR" "$@"
 }
 cluster_up() {
-	lab_up --agents 0 "$@" >"$DIR.up" 2>&1 || {
+	with_defaults --agents 0 -- lab_up "$@" >"$DIR.up" 2>&1 || {
 		cat "$DIR.up"
 		rm -f "$DIR.up"
 		fail up

@@ -158,6 +158,59 @@ TEST(grammar, a_word_that_reads_is_never_the_argument_of_a_verb_that_writes)
 	check_lines(rows, ARRAY_SIZE(rows));
 }
 
+TEST(grammar, an_option_without_effect_is_refused)
+{
+	static const char *const rows[][2] = {
+		{ "backup configure --dir /mnt --cluster d", "!unknown option '--dir'" },
+		{ "status -c a --cluster b", "!option '--cluster' is given twice" },
+		{ "status --kubeconfig a --kubeconfig b", "!option '--cluster' is given twice" },
+		{ "get pods -n a -n b", "!option '--namespace' is given twice" },
+		{ "get pods -n a -n a -ww", "get: namespace=a watch= pods" },
+		{ "get pods --at 5m --at 5m", "get: at=300000ms pods" },
+		{ "get pods -A -n a",
+		  "!option '--all-namespaces' cannot be used with '--namespace'" },
+		{ "get pods -A", "get: all-namespaces= pods" },
+		{ "get pods --at 5m -w", "!option '--at' cannot be used with '--watch'" },
+		{ "join a --token t --token-file f", "!option '--token' cannot be used with" },
+		{ "check --config-dir d --master m", "check: config-dir=d master=m" },
+		{ "check --config-dir d --master m --agent a",
+		  "!option '--config-dir' cannot be used with both '--master' and '--agent'" },
+		{ "upgrade --dry-run", "!option '--dry-run' needs the argument FILE" },
+		{ "upgrade --dry-run a b", "upgrade: dry-run= a b" },
+		{ "upgrade a --master m",
+		  "!option '--master' cannot be used with the argument FILE" },
+		{ "undo -l a=b", "!option '--selector' needs '--deleted-since'" },
+		{ "doctor -n a", "doctor: namespace=a" },
+		{ "doctor -n a --grace 1m", "!option '--grace' cannot be used with '--namespace'" },
+		{ "volumes purge data -A", "!option '--all-namespaces' cannot be used with the" },
+		{ "certs rotate-ca --force --unused-for 1h", "!option '--unused-for' cannot be" },
+		{ "version --short", "!unknown option '--short'" },
+	};
+
+	check_lines(rows, ARRAY_SIZE(rows));
+}
+
+TEST(grammar, rules_name_only_what_their_command_has)
+{
+	scoped_arena a = { 0 };
+
+	for (const struct option_rule *rule = option_rules; rule->command != NULL; rule++) {
+		const struct command *c = command_find(rule->command);
+
+		CHECK(c != NULL);
+		for (char *rest = arena_printf(&a, "%s %s", rule->options, rule->others);
+		     rest != NULL;) {
+			const char *name = strsep(&rest, " +");
+
+			CHECK_STR(command_option(c, name) != NULL ||
+						  strstr(c->arguments, name) != NULL
+					  ? ""
+					  : name,
+				  "");
+		}
+	}
+}
+
 TEST(grammar, commands_for_this_machine_need_an_installation)
 {
 	static const struct {
