@@ -215,9 +215,20 @@ struct err *setup_write_configs(struct installation *m, const struct setup *s,
 	return installation_configure(m, votes ? &master : NULL, s->node ? &agent : NULL);
 }
 
+/* The files have the canonical form of an IPv6 address. */
+static bool means_the_same(const char *given, const char *present)
+{
+	char x[2][MACHINE_ADDRESS_MAX], y[2][MACHINE_ADDRESS_MAX];
+	scoped_err struct err *e =
+		machine_addresses_parse(given, x) ?: machine_addresses_parse(present, y);
+
+	return e != NULL ? strcmp(given, present) == 0
+			 : strcmp(x[0], y[0]) == 0 && strcmp(x[1], y[1]) == 0;
+}
+
 struct err *setup_check_same(const char *option, const char *given, const char *present)
 {
-	if (given == NULL || (present != NULL && strcmp(given, present) == 0))
+	if (given == NULL || (present != NULL && means_the_same(given, present)))
 		return NULL;
 	return err_new(ERR_CONFLICT,
 		       "option '--%s' has no effect on a machine that is set up otherwise; without "

@@ -239,17 +239,5 @@ static struct err *upgrade_machine(struct call *call)
 
 struct err *run_upgrade(struct call *call)
 {
-	static const char *const of_machine[] = { "restart-command", "config-dir", "master",
-						  "agent", NULL };
-	static const char *const of_cluster[] = { "dry-run", "allow-downgrade", "ignore-findings",
-						  "cluster", "context",         NULL };
-	const bool has_archive = call->arguments[0] != NULL;
-
-	for (const char *const *name = has_archive ? of_machine : of_cluster; *name != NULL;
-	     name++) {
-		if (call_has(call, *name))
-			return err_new(ERR_BAD_REQUEST, "--%s %s an archive", *name,
-				       has_archive ? "cannot be used with" : "needs");
-	}
-	return has_archive ? run_upgrade_cluster(call) : upgrade_machine(call);
+	return call->arguments[0] != NULL ? run_upgrade_cluster(call) : upgrade_machine(call);
 }
