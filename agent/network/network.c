@@ -675,12 +675,14 @@ static void on_iptables(void *data)
 static void open_rules(struct network *n)
 {
 	const char *dns_endpoint = network_dns_endpoint(n);
-	struct proxy_config config = { .v6 = get_node_address(n, true) != NULL,
-				       .external_proxy =
-					       network_keys_have_external_proxy(n->config.keys),
-				       .external_network = n->config.cni == CNI_MODE_EXTERNAL,
-				       .on_refused = on_service_refused,
-				       .data = n };
+	struct proxy_config config = {
+		.v6 = get_node_address(n, true) != NULL,
+		.external_proxy = network_keys_have_external_proxy(n->config.keys),
+		.external_network = n->config.cni == CNI_MODE_EXTERNAL,
+		.masquerade_to_nodes = network_has_vxlan(network_keys_backend(n->config.keys)),
+		.on_refused = on_service_refused,
+		.data = n
+	};
 
 	for (size_t i = 0; i < 2; i++)
 		config.service_cidrs[i] =

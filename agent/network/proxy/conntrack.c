@@ -3,6 +3,7 @@
  * io: deletes stale flows from the kernel's connection tracking table. Listing the table costs
  * about 1 us for each flow that the kernel's filter passes, and happens only after Services changed.
  */
+#include <ifaddrs.h>
 #include <libnetfilter_conntrack/libnetfilter_conntrack.h>
 #include <libnetfilter_conntrack/libnetfilter_conntrack_tcp.h>
 #include <netinet/in.h>
@@ -19,7 +20,8 @@ struct sweep {
 	uint8_t protocol;
 	bool (*is_stale)(const struct sweep *s, const struct nf_conntrack *ct);
 	struct nfct_filter_dump_mark status; /* The IPS_* bits of flows that are examined. */
-	const struct proxy_flow_list *flows; /* For has_lost_its_endpoint. */
+	const struct proxy_flow_list *flows; /* For has_lost_its_endpoint, */
+	struct ifaddrs *own;                 /* with the addresses of this machine. */
 	unsigned long syn_sent_timeout_s;    /* For is_overdue. */
 	struct nf_conntrack *found[FORGET_MAX];
 	size_t count;
@@ -49,6 +51,16 @@ static bool is_answered(const struct proxy_flows *f, const struct ip *by, uint16
 	return false;
 }
 
+static bool is_own_address(const struct sweep *s, const struct ip *address)
+{
+	struct ip own;
+
+	for (const struct ifaddrs *i = s->own; i != NULL; i = i->ifa_next)
+		if (ip_from_socket(i->ifa_addr, &own) && ip_eq(&own, address))
+			return true;
+	return false;
+}
+
 static bool has_lost_its_endpoint(const struct sweep *s, const struct nf_conntrack *ct)
 {
 	struct ip to = read_ip(ct, false), by = read_ip(ct, true);
@@ -63,8 +75,8 @@ static bool has_lost_its_endpoint(const struct sweep *s, const struct nf_conntra
 			continue;
 		if (f->port != port || (f->address.len != 0 && ip_cmp(&f->address, &to) != 0))
 			continue;
-		/* Other programs may use the number of a node port for flows to other addresses. */
-		if (f->address.len == 0 && !translated)
+		/* Other machines may use the number of a node port or host port for something else. */
+		if (f->address.len == 0 && !translated && !is_own_address(s, &to))
 			continue;
 		if (!is_answered(f, &by, by_port))
 			return true;
@@ -136,16 +148,28 @@ static size_t delete_flows(struct sweep *s)
 
 static size_t delete_stale(const struct proxy_flow_list *flows, uint8_t protocol)
 {
-	scoped_free struct sweep *s = NEW(struct sweep);
+	scoped_free struct sweep *s = NULL;
+	bool is_due = false, has_port = false;
+	size_t deleted;
 
+	for (size_t i = 0; i < flows->count; i++) {
+		if (flows->items[i].is_tcp != (protocol == IPPROTO_TCP))
+			continue;
+		is_due = true;
+		has_port |= flows->items[i].address.len == 0;
+	}
+	if (!is_due)
+		return 0;
+	s = NEW(struct sweep);
 	s->protocol = protocol;
 	s->is_stale = has_lost_its_endpoint;
 	s->flows = flows;
-	for (size_t i = 0; i < flows->count; i++) {
-		if (flows->items[i].is_tcp == (protocol == IPPROTO_TCP))
-			return delete_flows(s);
-	}
-	return 0;
+	if (has_port && getifaddrs(&s->own) != 0)
+		s->own = NULL;
+	deleted = delete_flows(s);
+	if (s->own != NULL)
+		freeifaddrs(s->own);
+	return deleted;
 }
 
 size_t conntrack_delete_stale(const struct proxy_flow_list *flows)

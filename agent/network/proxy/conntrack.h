@@ -7,7 +7,7 @@
 
 /*
  * Deletes every tracked flow to one of the frontends whose replies come from none of its
- * endpoints, including flows that were never translated because there was no endpoint.
+ * endpoints, including flows that were never translated because they began before its rule.
  * The next segment of such a TCP connection goes to a present endpoint, which resets it. So a client
  * of a dead master connects again, instead of waiting until it has lost its Lease.
  * Blocks; any thread. Returns the number of deleted UDP flows. After an error of the kernel the

@@ -649,18 +649,19 @@ void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_
 		     const char *const *own_cidrs, size_t own_count,
 		     const char *const *node_addresses, size_t address_count)
 {
-	/* Link-local and multicast addresses are valid on one link only. */
-	static const char *const links[] = { "169.254.0.0/16", "224.0.0.0/4", "fe80::/10",
-					     "ff00::/8" };
+	/* These stay on the pods' link. 169.254.0.0/16 does not: clouds have their services there. */
+	static const char *const links[] = { "224.0.0.0/4", "fe80::/10", "ff00::/8" };
 	const struct networks pods = { pod_cidrs, cidr_count }, own = { own_cidrs, own_count },
-			      not_hidden[] = { pods,
-					       { node_addresses, address_count },
-					       { links, ARRAY_SIZE(links) } };
+			      nodes = { node_addresses, address_count },
+			      cluster[] = { pods, nodes },
+			      not_hidden[] = { pods, { links, ARRAY_SIZE(links) }, nodes };
 	struct element_list after;
 
 	element_list_init(&after);
 	add_networks(&after, SET_OWN_PODS, &own, 1, p->config.v6);
-	add_networks(&after, SET_NO_MASQUERADE, not_hidden, 3, p->config.v6);
+	add_networks(&after, SET_PODS_AND_NODES, cluster, ARRAY_SIZE(cluster), p->config.v6);
+	add_networks(&after, SET_NO_MASQUERADE, not_hidden, p->config.masquerade_to_nodes ? 2 : 3,
+		     p->config.v6);
 	if (p->config.v6)
 		add_global(&after, own_cidrs, own_count);
 	element_list_finish(&after);

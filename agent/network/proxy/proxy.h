@@ -50,6 +50,9 @@ struct proxy_config {
 	struct ip dns_endpoint; /* Where the DNS server listens; len 0: on cluster_dns. */
 	bool external_proxy; /* No Service is served, nor the address of the DNS. Host ports are. */
 	bool external_network; /* Masquerading of pods is left to their provider. */
+	/* Packets to other nodes' addresses bypass the tunnel of the pod network. Networks that check
+	 * sources, and a strict rp_filter, would drop them with a pod's address. */
+	bool masquerade_to_nodes;
 	/* Addresses of masters, nodes and pods. Services cannot use them as external addresses,
 	 * since they would take over their ports. */
 	const struct cidr *reserved;
@@ -105,8 +108,8 @@ void proxy_resync(struct proxy *p, enum proxy_resync how, struct buf *commands);
 /* Adds every UDP frontend to the result of proxy_step, since flows that began while the rules were lost are not translated. */
 void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows);
 
-/* Sets the nodes: pod networks that need no masquerading, the networks of this node's pods, and
- * the addresses that pods reach with their own source address. The next proxy_step writes them. */
+/* Sets the networks of all pods, those of this node's pods, and the addresses of the nodes. The next
+ * proxy_step writes them. */
 void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
 		     const char *const *own_cidrs, size_t own_count,
 		     const char *const *node_addresses, size_t address_count);

@@ -26,7 +26,8 @@ enum proxy_map {
 	SET_FIREWALL_ALLOWED, /* and the first and last address of each range. */
 	SET_HAIRPIN,          /* Endpoints of this node, as pairs of the same address. */
 	SET_OWN_PODS,         /* Networks of this node's pods. */
-	SET_NO_MASQUERADE,    /* Pods and nodes, which pods reach with their own source address. */
+	SET_PODS_AND_NODES,   /* Sources that belong to the cluster. */
+	SET_NO_MASQUERADE,    /* What pods reach with their own source address. */
 	SET_GLOBAL_PODS,      /* Networks of this node's pods that are never masqueraded. */
 	SET_INTERNAL_PORTS,   /* HAProxy's ports for Gateways with source ranges: protocol, port */
 	PROXY_MAP_COUNT

@@ -75,6 +75,7 @@ static const struct map_row maps[PROXY_MAP_COUNT] = {
 				   "%T . inet_proto . inet_service . %T . %T" },
 	[SET_HAIRPIN] = { "hairpin", "set", "%T . %T" },
 	[SET_OWN_PODS] = { "own_pods", "set", "%T", NULL, "interval" },
+	[SET_PODS_AND_NODES] = { "pods_and_nodes", "set", "%T", NULL, "interval" },
 	[SET_NO_MASQUERADE] = { "no_masquerade", "set", "%T", NULL, "interval" },
 	[SET_GLOBAL_PODS] = { "global_pods", "set", "%T", NULL, "interval" },
 	[SET_INTERNAL_PORTS] = { "internal_ports", "set", "inet_proto . inet_service" },
@@ -271,7 +272,7 @@ static void add_admit(const struct words *w, struct buf *out)
 	add_rule(out, w, "admit", "iifname \"" CNI_BRIDGE "\" " ADMIT " return");
 	add_rule(out, w, "admit", "ct mark and 0x4000 == 0x4000 " ADMIT " return");
 	add_rule(out, w, "admit", "%s daddr != @own_pods return", w->ip);
-	add_rule(out, w, "admit", "%s saddr @no_masquerade " ADMIT, w->ip);
+	add_rule(out, w, "admit", "%s saddr @pods_and_nodes " ADMIT, w->ip);
 	add_rule(out, w, "admit", "ct status dnat " ADMIT);
 }
 
@@ -299,15 +300,13 @@ static void add_source_ranges(const struct words *w, bool v6, struct buf *out)
 	add_rule(out, w, "source_ranges", "drop");
 }
 
-/* Admits what came through a Service, on this node or on another. no_masquerade has the nodes and pods,
- * but also the link-local addresses, which any neighbour can use. */
-static void add_internal_only(const struct words *w, bool v6, struct buf *out)
+/* Admits what came through a Service, on this node or on another. */
+static void add_internal_only(const struct words *w, struct buf *out)
 {
 	add_chain(out, w, "internal_only", NULL);
 	add_rule(out, w, "internal_only", "ct status dnat return");
 	add_rule(out, w, "internal_only", "iifname \"lo\" return");
-	add_rule(out, w, "internal_only", "%s saddr != %s %s saddr @no_masquerade return", w->ip,
-		 v6 ? "fe80::/10" : "169.254.0.0/16", w->ip);
+	add_rule(out, w, "internal_only", "%s saddr @pods_and_nodes return", w->ip);
 	add_rule(out, w, "internal_only", "drop");
 }
 
@@ -341,7 +340,7 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	}
 	add_chain(out, w, "filter_input", "filter hook input priority filter - 5");
 	add_rule(out, w, "filter_input", "ct state new jump refuse");
-	add_internal_only(w, v6, out);
+	add_internal_only(w, out);
 	add_rule(out, w, "filter_input",
 		 "ct state new " KEY_PORT " @internal_ports jump internal_only");
 	if (config->external_proxy && config->dns_endpoint.len == (v6 ? 16 : 4))
@@ -351,7 +350,7 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	/* A packet that conntrack considers invalid is not translated back. The receiver would
 	 * answer with a reset and break the connection. Other traffic that this machine routes may be asymmetric, and passes. */
 	if (!config->external_proxy) {
-		add_rule(out, w, "filter_forward", "ct state invalid %s saddr @no_masquerade drop",
+		add_rule(out, w, "filter_forward", "ct state invalid %s saddr @pods_and_nodes drop",
 			 w->ip);
 		add_rule(out, w, "filter_forward", "ct state invalid %s daddr @own_pods drop",
 			 w->ip);
