@@ -25,6 +25,7 @@
 #define FOLLOWER_TICK_MS 1000
 #define TICK_PROBES      ((size_t)LIMIT_NODE_PROBES * 2 * LIVENESS_TICK_MS / 1000)
 #define WRITES_MAX       16
+#define PROOF_RETRY_MS   30000
 
 struct machine {
 	struct list link; /* In the order of their last probes, so that each gets its turn. */
@@ -36,6 +37,8 @@ struct machine {
 	enum liveness_state written;
 	int64_t revision;
 	int64_t patched; /* The revision for which a patch runs, or has succeeded. */
+	bool has_proof;
+	uint64_t proof_due_ms; /* No patch of the proof before this time. */
 	bool listed;
 };
 
@@ -43,7 +46,7 @@ struct write {
 	struct client_call call;
 	struct detector *detector;
 	char *node;
-	int64_t revision;
+	int64_t revision; /* 0: the patch applies to any. */
 	struct buf body;
 };
 
@@ -149,6 +152,7 @@ static void put_node(struct detector *d, const struct client_event *event)
 	struct address address = { "" };
 	const char *text, *uid;
 	struct value node;
+	bool has_proof;
 
 	text = client_event_read(&a, event, &node) ? verdict_address(&a, &node) : NULL;
 	if (text != NULL && text[0] != '\0')
@@ -158,11 +162,16 @@ static void put_node(struct detector *d, const struct client_event *event)
 		return;
 	}
 	uid = metadata_uid(&a, &node);
+	has_proof = verdict_has_proof(&node, address.text);
 	if (m == NULL || strcmp(m->uid, uid) != 0 || strcmp(m->address.text, address.text) != 0) {
 		remove_machine(d, m);
 		m = add_machine(d, event->name, uid, &address);
 		m->patched = -1;
+		m->liveness.recalled = has_proof;
 	}
+	if (has_proof != m->has_proof)
+		m->proof_due_ms = 0;
+	m->has_proof = has_proof;
 	set_written(d, m, verdict_of_node(&node));
 	m->revision = event->revision;
 	m->listed = true;
@@ -198,7 +207,7 @@ static void on_closed(struct loop_later *later)
 	free(d);
 }
 
-/* After a failure the next tick writes again, if that is still needed. */
+/* After a failure a later tick writes again, if that is still needed. */
 static void on_written(struct client_call *call, const struct client_answer *answer)
 {
 	struct write *w = container_of(call, struct write, call);
@@ -217,6 +226,18 @@ static void on_written(struct client_call *call, const struct client_answer *ans
 		loop_later(d->lane->loop, &d->later, on_closed);
 }
 
+static void send_patch(struct detector *d, struct write *w, const char *subresource)
+{
+	w->call = (struct client_call){ .verb = "patch",
+					.target = { "", "v1", "nodes", "", w->node, subresource },
+					.content_type = CLIENT_STRATEGIC_PATCH,
+					.body = buf_bytes(&w->body),
+					.fence = d->term,
+					.done = on_written };
+	d->writes++;
+	client_call(d->client, &w->call);
+}
+
 static void write_verdict(struct detector *d, struct machine *m)
 {
 	const struct verdict v = get_verdict(d, m, m->liveness.state);
@@ -228,15 +249,24 @@ static void write_verdict(struct detector *d, struct machine *m)
 	w = NEW(struct write);
 	*w = (struct write){ .detector = d, .node = mem_strdup(m->name), .revision = m->revision };
 	verdict_patch(&v, m->revision, loop_wall_ms(d->lane->loop) / 1000, &w->body);
-	w->call = (struct client_call){ .verb = "patch",
-					.target = { "", "v1", "nodes", "", w->node, "status" },
-					.content_type = CLIENT_STRATEGIC_PATCH,
-					.body = buf_bytes(&w->body),
-					.fence = d->term,
-					.done = on_written };
 	m->patched = m->revision;
-	d->writes++;
-	client_call(d->client, &w->call);
+	send_patch(d, w, "status");
+}
+
+/* For masters that start after the machine has failed. Half of the writes stay free for verdicts. */
+static void write_proof(struct detector *d, struct machine *m)
+{
+	bool proven = m->address.text[0] != '\0' && liveness_is_proven(&m->liveness, m->has_proof);
+	struct write *w;
+
+	if (d->term == 0 || proven == m->has_proof || now_ms(d) < m->proof_due_ms ||
+	    d->writes >= WRITES_MAX / 2)
+		return;
+	w = NEW(struct write);
+	*w = (struct write){ .detector = d, .node = mem_strdup(m->name) };
+	verdict_proof_patch(proven ? m->address.text : NULL, &w->body);
+	m->proof_due_ms = now_ms(d) + PROOF_RETRY_MS;
+	send_patch(d, w, "");
 }
 
 /* ---- probes and observers ---- */
@@ -402,6 +432,7 @@ static bool tick_machine(struct detector *d, struct machine *m, const struct liv
 	if (!liveness_is_missing(&m->liveness) && m->written == LIVENESS_ANSWERING)
 		forget_observers(m);
 	write_verdict(d, m);
+	write_proof(d, m);
 	return actions.probe;
 }
 

@@ -34,6 +34,9 @@ bool liveness_too_many_missing(const struct liveness_view *view)
 static void conclude(struct liveness *l, const struct liveness_view *view)
 {
 	bool agreed = l->agreed_ms != 0 && view->now_ms - l->agreed_ms <= AGREED_MS;
+	bool must_answer =
+		l->state == LIVENESS_ANSWERING || (l->state == LIVENESS_UNPROVEN && l->recalled);
+	uint32_t lost_misses = l->recalled ? LIVENESS_BOOT_MISSES : LIVENESS_LOST_MISSES;
 
 	/* When such an outage ends, nodes return one after the other: the last ones get the whole time again. */
 	if (l->state != LIVENESS_LOST && liveness_too_many_missing(view))
@@ -41,12 +44,11 @@ static void conclude(struct liveness *l, const struct liveness_view *view)
 	/* With no node left to take the traffic, the only effect would be empty Services when the nodes return. */
 	if (l->state == LIVENESS_SUSPECT && view->missing == view->nodes)
 		l->misses = 0;
-	if (l->state == LIVENESS_ANSWERING && l->waiting_ms != 0 &&
-	    view->now_ms - l->waiting_ms >= LIVENESS_TICK_MS)
+	if (must_answer && l->waiting_ms != 0 && view->now_ms - l->waiting_ms >= LIVENESS_TICK_MS)
 		l->state = LIVENESS_SUSPECT;
 	else if (l->state == LIVENESS_SUSPECT && agreed && l->misses >= LIVENESS_SILENT_MISSES)
 		l->state = LIVENESS_SILENT;
-	else if (l->state == LIVENESS_SILENT && agreed && l->misses >= LIVENESS_LOST_MISSES)
+	else if (l->state == LIVENESS_SILENT && agreed && l->misses >= lost_misses)
 		l->state = LIVENESS_LOST;
 }
 
@@ -88,6 +90,13 @@ struct liveness_actions liveness_tick(struct liveness *l, const struct liveness_
 	return actions;
 }
 
+bool liveness_is_proven(const struct liveness *l, bool stored)
+{
+	if (l->state == LIVENESS_ANSWERING && l->refuted == 0)
+		return true;
+	return stored && l->refuted < REFUTED_MAX;
+}
+
 static void set_alive(struct liveness *l, enum liveness_state state)
 {
 	*l = (struct liveness){ .state = state, .probed_ms = l->probed_ms, .refuted = l->refuted };
@@ -127,7 +136,9 @@ void liveness_add_observer(struct liveness *l, bool answered, uint64_t now_ms)
 
 void liveness_adopt(struct liveness *l, enum liveness_state concluded)
 {
-	if (concluded == LIVENESS_ANSWERING && l->state == LIVENESS_UNPROVEN)
+	bool recalled = l->recalled && concluded != LIVENESS_UNPROVEN;
+
+	if (concluded == LIVENESS_ANSWERING && (l->state == LIVENESS_UNPROVEN || recalled))
 		concluded = LIVENESS_UNPROVEN;
-	*l = (struct liveness){ .state = concluded };
+	*l = (struct liveness){ .state = concluded, .recalled = recalled };
 }

@@ -4,6 +4,7 @@
  *
  *   UNPROVEN -> ANSWERING -> SUSPECT -> SILENT -> LOST      any sign of life: back to ANSWERING
  *
+ * An UNPROVEN machine that is known to have answered earlier masters becomes SUSPECT directly.
  * Silence is counted in probes without an answer, not in time, so that a pause of this process counts for nothing.
  */
 #ifndef MASTER_FAILOVER_LIVENESS_H
@@ -15,6 +16,8 @@
 /* Probes in a row, one in each tick and each with a second for its answer: 1.25 s and 5.75 s. */
 #define LIVENESS_SILENT_MISSES 2
 #define LIVENESS_LOST_MISSES   20
+/* After a power cut of all, machines boot at different speeds. 30 s, since later probes are rarer. */
+#define LIVENESS_BOOT_MISSES 60
 
 enum liveness_state {
 	LIVENESS_UNPROVEN, /* Probes are not known to reach it, so its silence means nothing. */
@@ -34,6 +37,8 @@ struct liveness {
 		agreed_ms; /* and when one last had no answer; 0 = none since the last sign of life. */
 	uint32_t misses;  /* Own probes without an answer since then. */
 	uint32_t refuted; /* Times that others had an answer, since this master had one. */
+	/* It answered probes before this master started, and has given no sign of life since. */
+	bool recalled;
 };
 
 /* Of all nodes, in one tick. */
@@ -58,6 +63,9 @@ bool liveness_is_missing(const struct liveness *l);
 bool liveness_too_many_missing(const struct liveness_view *view);
 /* The time in which each node that answers gets a probe. */
 uint64_t liveness_interval_ms(size_t nodes);
+
+/* Whether later masters may believe its silence. `stored` is what they would find now. */
+bool liveness_is_proven(const struct liveness *l, bool stored);
 
 /* The result of a probe of this master. */
 void liveness_add_own(struct liveness *l, bool answered, uint64_t now_ms);

@@ -3,11 +3,14 @@
 #include "master/failover/verdict.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/agent_node.h"
 #include "api/machinery/tripod/node_tunnel.h"
 #include "api/machinery/tripod/node_unreachable.h"
 #include "base/address.h"
 #include "ctrl/conditions.h"
+
+#define PROOF_ANNOTATION "tripod.io/answers-probes-at"
 
 enum liveness_state verdict_of_state(enum liveness_state state)
 {
@@ -82,5 +85,24 @@ void verdict_patch(const struct verdict *v, int64_t revision, int64_t now_s, str
 		      arena_printf(&a, "%lld", (long long)revision));
 	value_append(&a, value_need_list(&a, value_need_object(&a, &patch, "status"), "conditions"),
 		     c);
+	json_write(out, &patch);
+}
+
+bool verdict_has_proof(const struct value *node, const char *address)
+{
+	return address[0] != '\0' && value_is(metadata_annotation(node, PROOF_ANNOTATION), address);
+}
+
+void verdict_proof_patch(const char *address, struct buf *out)
+{
+	struct value patch = value_object(), *annotations;
+	scoped_arena a = { 0 };
+
+	annotations =
+		value_need_object(&a, value_need_object(&a, &patch, "metadata"), "annotations");
+	if (address == NULL)
+		value_set(&a, annotations, PROOF_ANNOTATION, value_null());
+	else
+		value_set_str(&a, annotations, PROOF_ANNOTATION, address);
 	json_write(out, &patch);
 }

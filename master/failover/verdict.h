@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the leader writes about the machine of a node: the condition Unreachable, and Events. Pure. */
+/* What the leader writes about the machine of a node: the condition Unreachable, Events, and that it
+ * answers probes. Pure. */
 #ifndef MASTER_FAILOVER_VERDICT_H
 #define MASTER_FAILOVER_VERDICT_H
 
@@ -26,5 +27,10 @@ const char *verdict_reason(const struct verdict *v);
 const char *verdict_message(struct arena *a, const struct verdict *v);
 /* A strategic merge patch of nodes/status, which applies only to this revision of the Node. */
 void verdict_patch(const struct verdict *v, int64_t revision, int64_t now_s, struct buf *out);
+
+/* Whether a Node records that its machine has answered probes at this address. */
+bool verdict_has_proof(const struct value *node, const char *address);
+/* A strategic merge patch of a Node that records this. NULL removes the record. */
+void verdict_proof_patch(const char *address, struct buf *out);
 
 #endif

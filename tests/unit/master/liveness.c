@@ -136,6 +136,52 @@ TEST(liveness, silence_needs_an_observer_and_an_earlier_answer)
 	}
 }
 
+static struct rig leader_after_a_power_cut(void)
+{
+	struct rig r = { .liveness.recalled = true,
+			 .view = { .now_ms = 1, .nodes = 3, .missing = 1 } };
+
+	run(&r, SILENT, SILENT, 3000);
+	r.view.leads = true;
+	liveness_adopt(&r.liveness, LIVENESS_ANSWERING);
+	return r;
+}
+
+TEST(liveness, a_machine_that_does_not_boot_leaves_services_at_once_and_is_lost_later)
+{
+	struct rig r = leader_after_a_power_cut();
+
+	run(&r, SILENT, SILENT, 60000);
+	CHECK(r.first_ms[LIVENESS_SILENT] >= 1250 && r.first_ms[LIVENESS_SILENT] <= 2500);
+	CHECK(r.first_ms[LIVENESS_LOST] >= 27000 && r.first_ms[LIVENESS_LOST] <= 33000);
+	CHECK(liveness_is_proven(&r.liveness, true));
+}
+
+TEST(liveness, the_time_for_booting_ends_with_the_first_answer)
+{
+	struct rig r = leader_after_a_power_cut();
+
+	run(&r, SILENT, SILENT, 20000);
+	run(&r, ANSWERS, ANSWERS, 3000);
+	CHECK_INT(r.first_ms[LIVENESS_LOST], NEVER);
+	run(&r, SILENT, SILENT, 7000);
+	CHECK_INT(r.liveness.state, LIVENESS_LOST);
+}
+
+TEST(liveness, own_answers_make_the_stored_proof_and_a_firewall_ends_it)
+{
+	struct rig r = leader_after_a_power_cut();
+
+	run(&r, SILENT, ANSWERS, 10000);
+	CHECK_INT(r.first_ms[LIVENESS_SILENT], NEVER);
+	CHECK(!liveness_is_proven(&r.liveness, true));
+	run(&r, SILENT, SILENT, 60000);
+	CHECK_INT(r.liveness.state, LIVENESS_UNPROVEN);
+	CHECK(!liveness_is_proven(&r.liveness, false));
+	run(&r, ANSWERS, ANSWERS, 2000);
+	CHECK(liveness_is_proven(&r.liveness, false));
+}
+
 TEST(liveness, stutters_of_two_seconds_and_pauses_of_the_leader_lose_no_machine)
 {
 	struct rig r = leader_of_three(3000);

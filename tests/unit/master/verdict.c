@@ -103,3 +103,19 @@ TEST(verdict, without_a_conclusion_the_condition_is_deleted)
 	CHECK_STR(verdict_reason(&v), "AnsweringAgain");
 	CHECK_INT(verdict_of_node(YAML(&a, "{}")), LIVENESS_ANSWERING);
 }
+
+TEST(verdict, a_proof_holds_for_one_address)
+{
+	scoped_buf set = { 0 }, removed = { 0 };
+	scoped_arena a = { 0 };
+	const struct value *node;
+
+	verdict_proof_patch("10.0.0.1:10250", &set);
+	node = table_parse(&a, arena_text(&a, buf_bytes(&set)));
+	CHECK(verdict_has_proof(node, "10.0.0.1:10250"));
+	CHECK(!verdict_has_proof(node, "10.0.0.2:10250"));
+	CHECK(!verdict_has_proof(YAML(&a, "{}"), ""));
+	verdict_proof_patch(NULL, &removed);
+	CHECK_VALUE(table_parse(&a, arena_text(&a, buf_bytes(&removed))),
+		    "{metadata: {annotations: {tripod.io/answers-probes-at: null}}}");
+}
