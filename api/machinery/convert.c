@@ -189,12 +189,24 @@ static void remove_annotation(struct value *v, const char *name)
 		value_remove(value_get(v, "metadata"), "annotations");
 }
 
+static const char *const autoscaler_annotations[] = { AUTOSCALER_METRICS, AUTOSCALER_BEHAVIOR,
+						      AUTOSCALER_CURRENT_METRICS,
+						      AUTOSCALER_CONDITIONS };
+
 void convert_drop_annotations(struct value *autoscaler)
 {
-	remove_annotation(autoscaler, AUTOSCALER_METRICS);
-	remove_annotation(autoscaler, AUTOSCALER_BEHAVIOR);
-	remove_annotation(autoscaler, AUTOSCALER_CURRENT_METRICS);
-	remove_annotation(autoscaler, AUTOSCALER_CONDITIONS);
+	for (size_t i = 0; i < ARRAY_SIZE(autoscaler_annotations); i++)
+		remove_annotation(autoscaler, autoscaler_annotations[i]);
+}
+
+struct err *convert_check_annotations(const struct value *autoscaler)
+{
+	size_t values = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(autoscaler_annotations); i++)
+		values += json_count_values(
+			value_bytes(metadata_annotation(autoscaler, autoscaler_annotations[i])));
+	return value_check_count(values);
 }
 
 /* Removes an annotation. Returns whether it had JSON. */
@@ -425,9 +437,14 @@ struct err *convert_value(struct arena *a, struct type from, struct type to, str
 	struct type events = type_builtin(K8S_EVENTS_V1_EVENT);
 	struct type v1 = type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER);
 	struct type v2 = type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER);
+	struct err *too_large = NULL;
 
 	if (type_eq(from, to))
 		return NULL;
+	if (type_eq(from, v1) && type_eq(to, v2))
+		too_large = convert_check_annotations(v);
+	if (too_large != NULL)
+		convert_drop_annotations(v);
 	if (type_eq(from, core) && type_eq(to, events))
 		convert_event(a, v, false);
 	else if (type_eq(from, events) && type_eq(to, core))
@@ -440,11 +457,15 @@ struct err *convert_value(struct arena *a, struct type from, struct type to, str
 		return err_new(ERR_UNIMPLEMENTED, "no conversion from %s to %s", type_name(from),
 			       type_name(to));
 	/* Values from annotations are not canonical yet. */
-	return codec_normalize(a, to, v, NULL);
+	return err_keep_first(too_large, codec_normalize(a, to, v, NULL));
 }
 
 void convert_there_and_back(struct arena *a, struct type t, struct type stored, struct value *v)
 {
+	scoped_err struct err *too_large = convert_check_annotations(v);
+
+	if (too_large != NULL) /* They stay, so that the object is refused. */
+		return;
 	err_free(convert_value(a, t, stored, v));
 	err_free(convert_value(a, stored, t, v));
 }

@@ -15,8 +15,13 @@
 #define AUTOSCALER_CURRENT_METRICS "autoscaling.alpha.kubernetes.io/current-metrics"
 #define AUTOSCALER_CONDITIONS      "autoscaling.alpha.kubernetes.io/conditions"
 void convert_drop_annotations(struct value *autoscaler);
+/* ERR_TOO_LARGE: their JSON has more values than an object may have. Parses nothing. */
+struct err *convert_check_annotations(const struct value *autoscaler) MUST_CHECK;
 
-/* Does nothing for equal types. ERR_UNIMPLEMENTED: no such conversion. */
+/*
+ * Does nothing for equal types. ERR_UNIMPLEMENTED: no such conversion. ERR_TOO_LARGE: the object
+ * was converted without its annotations, which fail the check above.
+ */
 struct err *convert_value(struct arena *a, struct type from, struct type to,
 			  struct value *v) MUST_CHECK;
 /* Leaves of an object of type t what a reader gets if it is stored as `stored`. */

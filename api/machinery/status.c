@@ -235,6 +235,7 @@ void field_error_add(struct field_errors *e, enum field_error_type type, const c
 char *go_quoted(struct arena *a, struct bytes text)
 {
 	static const char named[] = "abtnvfr"; /* 7..13 */
+	static const char digits[] = "0123456789abcdef";
 	scoped_buf out = { 0 };
 
 	buf_add_byte(&out, '"');
@@ -242,11 +243,11 @@ char *go_quoted(struct arena *a, struct bytes text)
 		uint8_t c = text.data[i];
 
 		if (c == '"' || c == '\\')
-			buf_printf(&out, "\\%c", c);
+			buf_add(&out, (char[]){ '\\', (char)c }, 2);
 		else if (c >= 7 && c <= 13)
-			buf_printf(&out, "\\%c", named[c - 7]);
+			buf_add(&out, (char[]){ '\\', named[c - 7] }, 2);
 		else if (c < 0x20 || c == 0x7f)
-			buf_printf(&out, "\\x%02x", c);
+			buf_add(&out, (char[]){ '\\', 'x', digits[c >> 4], digits[c & 0xf] }, 4);
 		else
 			buf_add_byte(&out, c);
 	}

@@ -8,7 +8,8 @@
 #include "api/machinery/status.h"
 #include "api/machinery/timestamp.h"
 
-#define TEXT_PART 10
+#define TEXT_PART  10
+#define TIME_BYTES 40 /* More than a timestamp with nanoseconds and a zone. */
 
 static struct cel_value no_conversion(struct cel_run *run, const struct cel_value *v,
 				      const char *to)
@@ -228,6 +229,12 @@ static struct cel_value to_string(struct cel_run *run, const struct cel_node *n,
 	return cel_to_string(run, &args[0]);
 }
 
+/* Kubernetes charges nothing for the text, which can have any number of parts or digits. */
+static bool spend_time_text(struct cel_run *run, const struct cel_value *text)
+{
+	return cel_spend(run, (text->len - min(text->len, (uint32_t)TIME_BYTES)) / 2);
+}
+
 static struct cel_value to_duration(struct cel_run *run, const struct cel_node *n,
 				    const struct cel_value *args, size_t count)
 {
@@ -238,6 +245,8 @@ static struct cel_value to_duration(struct cel_run *run, const struct cel_node *
 		return args[0];
 	if (args[0].kind != CEL_STRING)
 		return no_conversion(run, &args[0], "google.protobuf.Duration");
+	if (!spend_time_text(run, &args[0]))
+		return cel_out_of_budget();
 	e = duration_parse(cel_bytes_of(&args[0]), &d.integer);
 	if (e != NULL)
 		d = cel_failure(run, "%s", e->message);
@@ -262,6 +271,8 @@ static struct cel_value to_timestamp(struct cel_run *run, const struct cel_node 
 	}
 	if (args[0].kind != CEL_STRING)
 		return no_conversion(run, &args[0], "google.protobuf.Timestamp");
+	if (!spend_time_text(run, &args[0]))
+		return cel_out_of_budget();
 	e = timestamp_parse(cel_bytes_of(&args[0]), false, &t);
 	if (e != NULL) {
 		v = cel_failure(run, "%s", e->message);

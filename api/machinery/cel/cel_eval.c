@@ -4,11 +4,13 @@
 #include "api/machinery/cel/cel_ast.h"
 #include "base/array.h"
 
-#define ARGS_MAX  6
-#define DEPTH_MAX 2000 /* Nesting depth in nodes, including programs that call other programs. */
-#define FOLD_COST 3    /* Cost of one iteration of a comprehension: condition, step and variable. */
-#define LIST_COST 10   /* Cost of constructing a list in cel-go. */
-#define MAP_COST  30
+#define ARGS_MAX   6
+#define DEPTH_MAX  2000 /* Nesting depth in nodes, including programs that call other programs. */
+#define FREE_BYTES 4096
+#define ITEM_BYTES 32
+#define FOLD_COST  3  /* Cost of one iteration of a comprehension: condition, step and variable. */
+#define LIST_COST  10 /* Cost of constructing a list in cel-go. */
+#define MAP_COST   30
 
 static struct cel_value eval_node(struct cel_run *run, const struct cel_node *n);
 
@@ -516,11 +518,24 @@ static struct cel_value eval_node(struct cel_run *run, const struct cel_node *n)
 	}
 }
 
+/*
+ * An evaluation costs at least as much as a list of the size of its memory. This covers the copies and
+ * error messages that no function charges, and which each of many rules could make again.
+ */
+static void charge_memory(struct cel_run *run, uint64_t cost_before)
+{
+	const size_t bytes = run->arena->used - run->arena_before;
+	const uint64_t due = (bytes - min(bytes, (size_t)FREE_BYTES)) / ITEM_BYTES;
+
+	cel_spend(run, due - min(due, run->cost - cost_before));
+}
+
 struct cel_value cel_eval(const struct cel_program *p, struct cel_run *run,
 			  const struct cel_value *variables)
 {
 	struct cel_value *outer = run->slots, result;
 	size_t outer_before = run->arena_before;
+	const uint64_t cost_before = run->cost;
 
 	if (run->depth + p->root->depth > DEPTH_MAX)
 		return cel_failure(run, "expressions are nested too deeply");
@@ -533,6 +548,8 @@ struct cel_value cel_eval(const struct cel_program *p, struct cel_run *run,
 	result = eval_node(run, p->root);
 	run->slots = outer;
 	run->depth -= p->root->depth;
+	if (outer == NULL)
+		charge_memory(run, cost_before);
 	run->arena_before = outer == NULL ? outer_before : run->arena_before;
 	return run->exhausted ? cel_out_of_budget() : result;
 }

@@ -15,6 +15,7 @@
 #define PRECISION_MAX 100
 #define DEPTH_MAX     20
 #define TEXT_PART     10
+#define FREE_DIGITS   19 /* Those of an integer. */
 
 static const char *add_plain(struct cel_run *run, const struct cel_value *v, struct buf *out)
 {
@@ -27,6 +28,14 @@ static const char *add_plain(struct cel_run *run, const struct cel_value *v, str
 		return cel_out_of_budget().text;
 	buf_add(out, s.text, s.len);
 	return NULL;
+}
+
+/* The C library computes with all digits between a number and its decimal point, even to print few. */
+static bool spend_digits(struct cel_run *run, double d)
+{
+	const int digits = isfinite(d) && d != 0 ? abs(ilogb(d)) * 3 / 10 : 0;
+
+	return cel_spend(run, (uint64_t)max(digits - FREE_DIGITS, 0));
 }
 
 static const char *add_inner(struct cel_run *run, const struct cel_value *v, struct buf *out,
@@ -110,6 +119,8 @@ static const char *add_inner(struct cel_run *run, const struct cel_value *v, str
 		buf_add_str(out, go_quoted(run->arena, cel_bytes_of(v)));
 		return NULL;
 	case CEL_DOUBLE:
+		if (!spend_digits(run, v->number))
+			return cel_out_of_budget().text;
 		if (isfinite(v->number))
 			buf_printf(out, "%.*f", PRECISION, v->number);
 		else
@@ -128,6 +139,11 @@ static const char *add_inner(struct cel_run *run, const struct cel_value *v, str
 	default:
 		return add_plain(run, v, out);
 	}
+}
+
+static uint8_t get_digit(char verb, unsigned n)
+{
+	return (uint8_t)(verb == 'X' ? "0123456789ABCDEF" : "0123456789abcdef")[n];
 }
 
 static const char *add_integer(struct cel_run *run, const struct cel_value *v, char verb,
@@ -150,7 +166,7 @@ static const char *add_integer(struct cel_run *run, const struct cel_value *v, c
 				    cel_kind_name(v));
 	digits[at] = '\0';
 	do {
-		digits[--at] = (verb == 'X' ? "0123456789ABCDEF" : "0123456789abcdef")[n % base];
+		digits[--at] = (char)get_digit(verb, (unsigned)(n % base));
 		n /= base;
 	} while (n > 0);
 	if (v->kind == CEL_INT && v->integer < 0)
@@ -253,9 +269,10 @@ static const char *add_value(struct cel_run *run, const struct cel_value *v, cha
 		if (v->kind == CEL_STRING || v->kind == CEL_BYTES) {
 			if (!cel_spend(run, v->len / TEXT_PART))
 				return cel_out_of_budget().text;
-			for (uint32_t i = 0; i < v->len; i++)
-				buf_printf(out, verb == 'x' ? "%02x" : "%02X",
-					   (unsigned)(uint8_t)v->text[i]);
+			for (uint32_t i = 0; i < v->len; i++) {
+				buf_add_byte(out, get_digit(verb, (uint8_t)v->text[i] >> 4));
+				buf_add_byte(out, get_digit(verb, v->text[i] & 0xf));
+			}
 			return NULL;
 		}
 		return add_integer(run, v, verb, out);
@@ -274,6 +291,8 @@ static const char *add_value(struct cel_run *run, const struct cel_value *v, cha
 			return arena_printf(
 				run->arena, "%s clause can only be used on doubles, was given %s",
 				verb == 'f' ? "fixed-point" : "scientific", cel_kind_name(v));
+		if (!spend_digits(run, d))
+			return cel_out_of_budget().text;
 		add_double(d, verb, precision, out);
 		return NULL;
 	default:

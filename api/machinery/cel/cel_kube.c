@@ -29,7 +29,7 @@ static struct cel_value to_quantity(struct cel_run *run, const struct cel_node *
 	struct cel_value wrong;
 	struct err *e;
 
-	if (!cel_spend_text(run, &args[0], CEL_PASS_PARSE))
+	if (!cel_spend(run, args[0].len / 10))
 		return cel_out_of_budget();
 	e = quantity_parse(cel_bytes_of(&args[0]), q);
 	if (strcmp(n->name, "isQuantity") == 0) {

@@ -245,10 +245,13 @@ static struct cel_value escape_path(struct cel_run *run, struct bytes path)
 		return cel_from_bytes(path);
 	plain = decode_escapes(run, path, '+');
 	for (size_t i = 0; i < plain.len; i++) {
+		static const char digits[] = "0123456789ABCDEF";
+		const uint8_t c = (uint8_t)plain.text[i];
+
 		if (is_plain(plain.text[i], PATH_SIGNS))
-			buf_add_byte(&out, (uint8_t)plain.text[i]);
+			buf_add_byte(&out, c);
 		else
-			buf_printf(&out, "%%%02X", (unsigned)(uint8_t)plain.text[i]);
+			buf_add(&out, (char[]){ '%', digits[c >> 4], digits[c & 0xf] }, 3);
 	}
 	return cel_text(arena_text(run->arena, buf_bytes(&out)));
 }

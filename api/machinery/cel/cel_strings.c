@@ -389,7 +389,9 @@ static struct cel_value replace_text(struct cel_run *run, const struct cel_node 
 		at += step;
 	}
 	buf_add(&out, args[0].text + at, args[0].len - at);
-	return cel_spend(run, out.len / TEXT_PART) ? from_buf(run, &out) : cel_out_of_budget();
+	if (!cel_spend(run, max(out.len, (size_t)args[0].len) / TEXT_PART))
+		return cel_out_of_budget();
+	return from_buf(run, &out);
 }
 
 static struct cel_value split_text(struct cel_run *run, const struct cel_node *n,
@@ -469,9 +471,10 @@ static struct cel_value format_text(struct cel_run *run, const struct cel_node *
 	const char *wrong;
 
 	wrong = cel_format(run, cel_bytes_of(&args[0]), &args[1], &out);
-	if (wrong != NULL)
-		return cel_failure(run, "%s", wrong);
-	return cel_spend(run, out.len / TEXT_PART) ? from_buf(run, &out) : cel_out_of_budget();
+	/* Also after an error, which `||` can swallow. */
+	if (!cel_spend(run, out.len / TEXT_PART))
+		return cel_out_of_budget();
+	return wrong == NULL ? from_buf(run, &out) : cel_failure(run, "%s", wrong);
 }
 
 const struct cel_function cel_string_functions[] = {

@@ -12,6 +12,8 @@
  * NULL if the type is unknown. */
 const struct cel_type *custom_type(struct arena *a, const struct structural *s, bool resource,
 				   const char *name);
+/* Computes s->min_size from that of the schemas directly below, so each is visited once. */
+uint64_t custom_min_size(const struct structural *s);
 
 /* Converts ".spec['a b']", relative to the schema, to the form of error messages: "spec.a b".
  * Returns NULL if there is no such field, with the reason in *ret_why. */

@@ -14,6 +14,7 @@
 #include "api/machinery/cel/cel.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/custom/custom_rules.h"
 #include "base/array.h"
 #include "base/limits.h"
 #include "base/short_text.h"
@@ -302,6 +303,7 @@ static struct err *read_schema(struct builder *b, const struct value *schema,
 	TRY(read_all(b, value_get(schema, "oneOf"), &s->one_of, &s->one_of_count));
 	if (!set->shape_only)
 		read_rules(b, value_get(schema, "x-kubernetes-validations"), s);
+	s->min_size = custom_min_size(s);
 	*ret = share_part(b, s, sizeof(*s));
 	return NULL;
 }

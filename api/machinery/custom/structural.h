@@ -73,6 +73,7 @@ struct structural {
 	double maximum, minimum, multiple_of;
 	/* -1: not specified. */
 	int64_t max_length, min_length, max_items, min_items, max_properties, min_properties;
+	uint64_t min_size; /* The fewest bytes of a value as JSON. 0: it has no type in CEL. */
 	const char *pattern, *format; /* NULL: not specified. */
 	struct regexp *regexp;
 };

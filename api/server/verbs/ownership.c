@@ -83,6 +83,7 @@ struct err *ownership_update(struct api_request *r)
 
 	if (!type_eq(r->resource_type, type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER)))
 		return ownership_update_of(r, r->resource_type, old, &r->object);
+	TRY(convert_check_annotations(&r->object));
 	/* The writer also owns the annotations that follow from its fields. */
 	shown = value_copy(r->a, &r->object);
 	convert_there_and_back(r->a, r->resource_type, kind_storage_type(r->schema, r->kind),

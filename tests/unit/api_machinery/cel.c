@@ -221,6 +221,9 @@ TEST(cel, passes_over_long_texts_are_charged)
 		"[v] == [v]",
 		"u.getHost()",
 		"'%s'.format([[u]])",
+		"duration(d)",
+		"timestamp(t)",
+		"s.replace(s, '')",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -230,12 +233,46 @@ TEST(cel, passes_over_long_texts_are_charged)
 			const char *text = arena_printf(
 				&a,
 				"['%0*d'].all(s, [bytes(s)].all(b, [semver('1.0.0-a' + s)].all(v, "
-				"[url('http://a/' + s)].all(u, lists.range(2000).all(i, dyn(%s) != "
-				"null)))))",
+				"[url('http://a/' + s)].all(u, [s + 's'].all(d, "
+				"['2020-01-01T00:00:00.' + s + 'Z'].all(t, "
+				"lists.range(2000).all(i, dyn(%s) != null)))))))",
 				is_long ? 60000 : 10, 0, rows[i]);
 
 			CHECK_INT(evaluate(&a, text, &r).kind, is_long ? CEL_ERROR : CEL_BOOL);
 			CHECK_INT(r.exhausted, is_long);
+		}
+	}
+}
+
+TEST(cel, large_results_are_charged)
+{
+	/* The arguments of the first and the second evaluation differ only in their size. */
+	static const struct {
+		const char *call, *small, *large;
+	} rows[] = {
+		{ "'%s'.format([[x]]) == ''", "1.5", "1.7e308" },
+		{ "'%s'.format([{1: x}]) == ''", "1.5", "1.7e-308" },
+		{ "'%e'.format([x]) == ''", "1.5", "1.7e308" },
+		{ "'%f%d'.format([x, dyn('')]) == ''", "1.5", "1.7e308" },
+		{ "dyn(x).format([]) == ''", "'1%'", "self.long + '%'" },
+		{ "int(x) == 0", "'x'", "self.long" },
+		{ "bool(x)", "'x'", "self.long" },
+		{ "isSemver(x)", "'x'", "self.long" },
+		{ "isIP(x)", "'x'", "self.long" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		for (int is_large = 0; is_large < 2; is_large++) {
+			scoped_arena a = { 0 };
+			struct cel_run r = { .arena = &a, .limit = 20000 };
+			const char *text = arena_printf(
+				&a,
+				"[{'long': '%0*d'}].all(self, [%s].all(x, lists.range(100).all(i, "
+				"%s || true)))",
+				20000, 0, is_large ? rows[i].large : rows[i].small, rows[i].call);
+
+			CHECK_INT(evaluate(&a, text, &r).kind, is_large ? CEL_ERROR : CEL_BOOL);
+			CHECK_INT(r.exhausted, is_large);
 		}
 	}
 }

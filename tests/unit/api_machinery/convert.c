@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Conversions: examples, and lossless round trips. */
 #include "api/machinery/convert.h"
+#include "api/machinery/metadata.h"
+#include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api_machinery/sample.h"
 
@@ -98,6 +100,33 @@ TEST(convert, round_trips_lose_nothing)
 		   "{\"kind\":\"Node\"},\"note\":\"n\",\"type\":\"Normal\","
 		   "\"series\":{\"count\":2,\"lastObservedTime\":\"2026-01-02T03:04:05.000001Z\"},"
 		   "\"deprecatedCount\":1}");
+}
+
+TEST(convert, annotations_with_too_many_values_are_not_parsed)
+{
+	static const char *const names[] = { AUTOSCALER_METRICS, AUTOSCALER_BEHAVIOR,
+					     AUTOSCALER_CURRENT_METRICS, AUTOSCALER_CONDITIONS };
+	const struct type v1 = type_builtin(K8S_AUTOSCALING_V1_HORIZONTAL_POD_AUTOSCALER),
+			  v2 = type_builtin(K8S_AUTOSCALING_V2_HORIZONTAL_POD_AUTOSCALER);
+	scoped_buf list = { 0 };
+
+	buf_add_str(&list, "[{}");
+	for (int i = 1; i < LIMIT_OBJECT_VALUES; i++)
+		buf_add_str(&list, ",{}");
+	buf_add_byte(&list, ']');
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		scoped_arena a = { 0 };
+		struct value v = value_object(), *meta = value_need_object(&a, &v, "metadata");
+		scoped_err struct err *e = NULL;
+
+		value_set(&a, value_need_object(&a, meta, "annotations"), names[i],
+			  value_text(buf_bytes(&list)));
+		convert_there_and_back(&a, v1, v2, &v);
+		CHECK(metadata_annotation(&v, names[i]) != NULL);
+		e = convert_value(&a, v1, v2, &v);
+		CHECK(e != NULL && e->code == ERR_TOO_LARGE);
+		CHECK(a.used < (size_t)64 * 1024);
+	}
 }
 
 TEST(convert, unrelated_types_are_rejected)

@@ -309,6 +309,38 @@ TEST(custom, properties_that_rules_cannot_name_keep_one_type)
 	structural_set_deinit(&set);
 }
 
+TEST(custom, each_schema_has_its_smallest_size)
+{
+#define REQUIRING(names, a)                                                                        \
+	"{\"type\":\"object\",\"required\":[" names "],\"properties\":{\"a\":" a "}}"
+	static const struct {
+		const char *schema;
+		uint64_t want;
+	} rows[] = {
+		{ "{}", 0 },
+		{ "{\"type\":\"array\",\"items\":{}}", 0 },
+		{ "{\"type\":\"object\",\"additionalProperties\":{\"type\":\"string\"}}", 2 },
+		{ "{\"type\":\"string\",\"format\":\"date\"}", 12 },
+		{ REQUIRING("\"b\"", "{\"type\":\"boolean\"}"), 2 },
+		{ REQUIRING("\"a\",\"a\"", "{\"type\":\"boolean\"}"), 11 },
+		{ REQUIRING("\"a\"", "{\"type\":\"boolean\",\"default\":true}"), 2 },
+		{ REQUIRING("\"a\"", "{}"), 2 },
+		{ REQUIRING("\"a\"", REQUIRING("\"a\"", "{\"type\":\"integer\"}")), 15 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_arena a = { 0 };
+		struct structural_set set = { .arena = &a };
+		const struct structural *root;
+		struct value schema;
+
+		CHECK_OK(json_parse(&a, BYTES_STR(rows[i].schema), &schema));
+		CHECK_OK(structural_new(&set, &schema, &root));
+		CHECK_INT(root->min_size, rows[i].want);
+		structural_set_deinit(&set);
+	}
+}
+
 TEST(custom, unknown_fields_are_pruned)
 {
 	static const struct {

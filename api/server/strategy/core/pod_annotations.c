@@ -127,7 +127,8 @@ void check_pod_annotations(struct field_errors *e, const struct field_path *p,
 		bad_value(e, KEY(p, BYTES_STR(MIRROR)), mirror,
 			  "must set spec.nodeName if mirror pod annotation is set");
 	if (!value_empty(tolerations)) {
-		bad = json_parse(e->arena, value_bytes(tolerations), &parsed);
+		bad = json_check_values(value_bytes(tolerations))
+			      ?: json_parse(e->arena, value_bytes(tolerations), &parsed);
 		if (bad != NULL)
 			bad_text(e, p, BYTES_STR(TOLERATIONS), "%s", bad->message);
 		else

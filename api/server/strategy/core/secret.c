@@ -25,6 +25,8 @@ static void require_json(struct field_errors *e, const struct value *data, const
 		require_key(e, data, key);
 		return;
 	}
+	if (value_bytes(text).len > DATA_BYTES_MAX) /* It is refused for its size. */
+		return;
 	bad = json_parse(e->arena, value_bytes(text), &parsed);
 	if (bad != NULL)
 		bad_text(e, KEY(ROOT("data"), BYTES_STR(key)),
