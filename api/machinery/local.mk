@@ -231,6 +231,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/gateway_table.h \
 	api/machinery/tripod/helm_chart.c \
 	api/machinery/tripod/helm_chart.h \
+	api/machinery/tripod/hosts/host_owners.c \
+	api/machinery/tripod/hosts/host_owners.h \
 	api/machinery/tripod/hosts/ingress_outline.c \
 	api/machinery/tripod/hosts/ingress_outline.h \
 	api/machinery/tripod/hosts/shared_hosts.c \
@@ -312,6 +314,7 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/read_mask.c \
 	tests/unit/api_machinery/gates.c \
 	tests/unit/api_machinery/generated_name.c \
+	tests/unit/api_machinery/host_owners.c \
 	tests/unit/api_machinery/ingress_options.c \
 	tests/unit/api_machinery/json_write.c \
 	tests/unit/api_machinery/kind_names.c \

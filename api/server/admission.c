@@ -72,7 +72,7 @@ static const struct {
 	{ { "CustomKinds", NULL, custom_kinds_validate }, FIXED }, /* A limit of our own. */
 	{ { "HelmChartAccess", helm_charts_mutate, helm_charts_validate }, FIXED },
 	{ { "SettingsSecret", NULL, settings_secret_validate }, FIXED },
-	{ { "IngressHostOwnership", NULL, host_ownership_validate }, OFF },
+	{ { "IngressHostOwnership", NULL, host_ownership_validate }, ON }, /* Our own. */
 	{ { "ValidatingAdmissionPolicy", NULL, validating_policies_validate }, ON },
 	{ { "ValidatingAdmissionWebhook", NULL, webhooks_validate }, ON },
 	{ { "ResourceQuota", NULL, resource_quota_validate }, ON },

@@ -688,10 +688,9 @@ static void start_request(struct api_request *r)
 
 	if (refusal == NULL) {
 		refusal = api_check_authorized(r);
-		r->finding =
-			refusal != NULL && (auth_node_graph_wait(r, authorize_again) ||
-					    (api_local_of(r) != NULL &&
-					     login_await_decision(r, refusal, authorize_again)));
+		r->finding = auth_node_graph_wait(r, refusal == NULL, authorize_again) ||
+			     (refusal != NULL && api_local_of(r) != NULL &&
+			      login_await_decision(r, refusal, authorize_again));
 		if (r->finding) {
 			err_free(refusal);
 			err_free(unacceptable);

@@ -54,8 +54,7 @@ static const char *const first_objects[] = {
 static const char optional_plugins[] =
 	"enableAdmissionPlugins: [NamespaceAutoProvision, NamespaceExists, AlwaysPullImages, "
 	"LimitPodHardAntiAffinityTopology, PodNodeSelector, PodTolerationRestriction, "
-	"ExtendedResourceToleration, OwnerReferencesPermissionEnforcement, DenyServiceExternalIPs, "
-	"IngressHostOwnership]";
+	"ExtendedResourceToleration, OwnerReferencesPermissionEnforcement, DenyServiceExternalIPs]";
 #define WEBHOOK    "kubeConfigFile: {server: 'https://hook.test'}"
 #define VERSION_V1 "apiVersion: apiserver.config.k8s.io/v1"
 static const char image_policy[] =

@@ -74,10 +74,12 @@ struct loop *auth_loop(const struct api_auth *auth);
 /* On that loop: applies pending changes to the graph, and returns the revision that it has reached. */
 int64_t auth_node_graph_update(struct api_auth *auth);
 /*
- * For a refused request. True: it is one of a node that newer objects may allow, and `done` is
- * called on its loop when the graph has all changes up to now. (authz_node_wait.c)
+ * True: the request depends on the graph, as a refused one of a node or an allowed write of an
+ * Ingress, and `done` is called on its loop when the graph has all changes up to now.
+ * (authz_node_wait.c)
  */
-bool auth_node_graph_wait(struct api_request *r, void (*done)(struct api_request *r));
+bool auth_node_graph_wait(struct api_request *r, bool is_allowed,
+			  void (*done)(struct api_request *r));
 /* Rules of the role system:node. */
 const struct rbac_rules *auth_node_rules(const struct api_auth *auth);
 const struct rbac_rules *auth_agent_rules(const struct api_auth *auth);

@@ -9,6 +9,7 @@
 #ifndef API_SERVER_AUTH_AUTHZ_NODE_H
 #define API_SERVER_AUTH_AUTHZ_NODE_H
 
+#include "api/machinery/tripod/hosts/host_owners.h"
 #include "api/server/auth/rbac.h"
 
 enum node_object {
@@ -37,6 +38,9 @@ bool node_graph_reaches(struct node_graph *g, const char *node, enum node_object
 
 /* Does an Ingress of Tripod's own class use this Secret or ConfigMap? Any thread. */
 bool node_graph_serves(struct node_graph *g, bool config_map, const char *ns, const char *name);
+/* host_owners_judge for the Ingresses of the graph. Any thread. */
+struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
+					  const struct value *ingress, const struct value *old);
 
 /* Calls fn for each reference of a pod, possibly several times for the same name.
  * (authz_node_refs.c) */

@@ -9,7 +9,7 @@
  *   node -> its pods' entries
  *   storage key -> entry
  *   "ns/claim" -> entry of the bound volume
- *   Ingresses and their classes: authz_node_ingress.h
+ *   Ingresses and their classes: authz_node_ingress.h, and for admission host_owners.h
  */
 #include <pthread.h>
 
@@ -47,6 +47,7 @@ struct node_graph {
 	struct map nodes;
 	struct map claims;
 	struct node_ingresses ingresses;
+	struct host_owners hosts;
 	const struct projection *of_pods; /* In `arena`. */
 	struct arena arena;
 };
@@ -246,6 +247,12 @@ void node_graph_put(struct node_graph *g, struct bytes key, struct bytes stored)
 		node_ingresses_put(&g->ingresses, key, t, &v);
 	else
 		node_ingresses_remove(&g->ingresses, key);
+	if (e != NULL)
+		host_owners_remove(&g->hosts, key);
+	else if (type_eq(t, type_builtin(K8S_NETWORKING_V1_INGRESS)))
+		host_owners_put_ingress(&g->hosts, key, &v);
+	else if (type_eq(t, type_builtin(K8S_NETWORKING_V1_INGRESS_CLASS)))
+		host_owners_put_class(&g->hosts, key, &v);
 	pthread_rwlock_unlock(&g->lock);
 	err_free(e);
 }
@@ -255,6 +262,7 @@ void node_graph_remove(struct node_graph *g, struct bytes key)
 	pthread_rwlock_wrlock(&g->lock);
 	drop_entry(g, key);
 	node_ingresses_remove(&g->ingresses, key);
+	host_owners_remove(&g->hosts, key);
 	pthread_rwlock_unlock(&g->lock);
 }
 
@@ -269,6 +277,7 @@ void node_graph_clear(struct node_graph *g, struct bytes prefix)
 			drop_entry(g, key);
 	}
 	node_ingresses_clear(&g->ingresses, prefix);
+	host_owners_clear(&g->hosts, prefix);
 	pthread_rwlock_unlock(&g->lock);
 }
 
@@ -404,6 +413,17 @@ bool node_graph_serves(struct node_graph *g, bool config_map, const char *ns, co
 
 	pthread_rwlock_rdlock(&g->lock);
 	ret = node_ingresses_name(&g->ingresses, config_map, ns, name);
+	pthread_rwlock_unlock(&g->lock);
+	return ret;
+}
+
+struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
+					  const struct value *ingress, const struct value *old)
+{
+	struct host_ruling ret;
+
+	pthread_rwlock_rdlock(&g->lock);
+	ret = host_owners_judge(&g->hosts, a, ingress, old);
 	pthread_rwlock_unlock(&g->lock);
 	return ret;
 }

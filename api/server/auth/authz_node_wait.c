@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: a node's request waits until the node authorizer is up to date.
+ * wiring: a request waits until the graph of the node authorizer is up to date.
  *
  *   request's loop -> read barrier -> loop of authorization: apply pending changes -> request's loop
  *
  * A node can see a new pod before the graph has it, and would be refused the pod's Secrets, claims
- * and tokens. Failure modes: without a leader, or while a watch reads from history, the wait ends
+ * and tokens. The graph also has the hosts of Ingresses, by which their writes are admitted.
+ * Failure modes: without a leader, or while a watch reads from history, the wait ends
  * after WAIT_MS and the graph is used as it is.
  */
 #include "api/server/auth/auth.h"
@@ -52,13 +53,28 @@ static void on_barrier(struct store_barrier *b, const struct err *e, int64_t rev
 	on_retry(&w->retry);
 }
 
-bool auth_node_graph_wait(struct api_request *r, void (*done)(struct api_request *r))
+static bool depends_on_graph(const struct api_request *r, bool is_allowed)
+{
+	const struct attributes *at = &r->at;
+
+	if (!at->is_resource)
+		return false;
+	if (!is_allowed)
+		return user_node_name(&r->user) != NULL && at->name[0] != '\0' &&
+		       schema_has_group(at->group);
+	return strcmp(at->resource, "ingresses") == 0 &&
+	       strcmp(at->group, "networking.k8s.io") == 0 && at->subresource[0] == '\0' &&
+	       (strcmp(at->verb, "create") == 0 || strcmp(at->verb, "update") == 0 ||
+		strcmp(at->verb, "patch") == 0);
+}
+
+bool auth_node_graph_wait(struct api_request *r, bool is_allowed,
+			  void (*done)(struct api_request *r))
 {
 	struct api_auth *auth = auth_of(r->server);
 	struct graph_wait *w;
 
-	if (auth == NULL || user_node_name(&r->user) == NULL || !r->at.is_resource ||
-	    r->at.name[0] == '\0' || !schema_has_group(r->at.group))
+	if (auth == NULL || !depends_on_graph(r, is_allowed))
 		return false;
 	w = ARENA_NEW(r->a, struct graph_wait);
 	w->r = request_ref(r);

@@ -21,14 +21,15 @@ def refuses(name, setting, text):
 
 def ingress(namespace, name, host, annotations=None, method="POST", **spec):
     path = f"/apis/networking.k8s.io/v1/namespaces/{namespace}/ingresses" + f"/{name}" * (method == "PATCH")
-    return api.write(path, {"metadata": {"name": name, "annotations": annotations}, "spec": {"rules": [{"host": host}], **spec}}, method=method)[:3]
+    return api.write(path, {"metadata": {"name": name, "annotations": annotations}, "spec": {"ingressClassName": "tripod", "rules": [{"host": host}], **spec}},
+                     method=method)[:3]
 
 
 cases.serve()
 lab.configure("tokens", cases.TOKENS)
 api.make("default/services", "old", spec={"ports": [{"port": 1}], "externalIPs": ["192.0.2.1", "192.0.2.2"]})
 api.make("default/pods", "old", spec=cases.pod()["spec"])
-lab.configure("admission", {"enableAdmissionPlugins": [*cases.PLUGINS, "IngressHostOwnership"], "disableAdmissionPlugins": cases.DISABLED,
+lab.configure("admission", {"enableAdmissionPlugins": cases.PLUGINS, "disableAdmissionPlugins": cases.DISABLED,
                             "admissionControlConfigFile": cases.write_file()})
 cases.check_all(api)
 lab.check("external_ips.kept", api.write("default/services/old", {"spec": {"externalIPs": ["192.0.2.2"]}}, method="PATCH"), "ok")
@@ -42,7 +43,8 @@ lab.becomes("controllers.pass_the_plugins", lambda: [p["spec"]["nodeSelector"] f
 lab.check("controllers.ask_for_images", cases.reviews[-1]["containers"], [{"image": "app:1"}])
 
 lab.check("hosts.first_use", [ingress("plain", "older", "*.plain.test"), ingress("team", "a", "a.team.test", {"tripod.io/host-namespaces": "open"})], ["ok"] * 2)
-lab.check("hosts.shared", [ingress("open", "a", "a.team.test"), ingress("team", "b", "a.team.test")], ["ok"] * 2)
+lab.check("hosts.shared", ingress("team", "b", "a.team.test"), "ok")
+lab.becomes("hosts.shared_with_consent", lambda: ingress("open", "a", "a.team.test"), "ok")
 lab.check("hosts.taken", [ingress("plain", "a", "a.team.test"), ingress("plain", "older", "a.team.test", method="PATCH"), ingress("plain", "a", "*.team.test"),
                           ingress("team", "c", "a.plain.test"), ingress("plain", "a", "b.test", tls=[{"hosts": ["a.team.test"]}]),
                           ingress("plain", "a", "b.test", {"nginx.ingress.kubernetes.io/server-alias": "c.test, A.team.test"})], ["403"] * 6)
