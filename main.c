@@ -122,7 +122,7 @@ static const struct hidden_command {
 } hidden_commands[] = {
 	{ JOB_PROGRAM, 0, 1, 1, image_job_main },
 	{ EDGE_COMMAND, 1, 1, 1, edge_main },
-	{ STANDBY_COMMAND, 1, 4, 4, standby_main },
+	{ STANDBY_COMMAND, 1, 3, 3, standby_main },
 	{ VOLUME_JOB_COMMAND, 1, 4, 4, volume_job_main },
 	{ REPLICATED_JOB_COMMAND, 1, 0, 0, replicated_job_main },
 	{ DIAGNOSIS_COMMAND, 1, 0, 0, examine_main },

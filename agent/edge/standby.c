@@ -197,10 +197,10 @@ static bool can_share_log(void)
 
 static struct err *start_shell(struct standby *s, const char *program_path)
 {
-	scoped_free char *port = mem_printf("%d", (int)s->keys->port);
-	const char *const argv[] = { "/bin/" SHELL_NAME,  "-c",    SCRIPT,  STANDBY_NAME,
-				     STANDBY_COMMAND,     s->role, s->path, port,
-				     s->keys->log_format, NULL };
+	const char *const argv[] = {
+		"/bin/" SHELL_NAME,  "-c", SCRIPT, STANDBY_NAME, STANDBY_COMMAND, s->role, s->path,
+		s->keys->log_format, NULL
+	};
 	scoped_fd program = open(program_path, O_PATH | O_CLOEXEC);
 	scoped_fd null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	struct err *e;

@@ -11,7 +11,7 @@
 #include "daemon/config/config_agent.h"
 #include "net/loop/loop.h"
 
-#define STANDBY_COMMAND     "__standby" /* ROLE SOCKET-FILE AGENT-PORT LOG-FORMAT */
+#define STANDBY_COMMAND     "__standby" /* ROLE SOCKET-FILE LOG-FORMAT */
 #define STANDBY_NAME        "tripod-standby"
 #define STANDBY_SUFFIX      ".standby" /* Of the socket file. Its removal ends the standby. */
 #define STANDBY_PROXY       "proxy"    /* The other roles are those of edge/. */

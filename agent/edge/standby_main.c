@@ -4,8 +4,7 @@
  *
  *   take state and sockets -> supervise the role's process, give agents the sockets -> exit
  *
- * It ends when its socket file is replaced or removed. An agent of an older release does neither, but needs
- * the ports. So the standby also ends if the agent's port is in use while no agent is connected.
+ * It ends when its socket file is replaced or removed.
  */
 #include "agent/edge/standby_main.h"
 
@@ -27,8 +26,6 @@
 #define QUEUE_FD      3
 #define PROGRAM_FD    4
 #define CHECK_MS      200
-/* The port of a killed agent stays open until its confined processes have ended too. */
-#define BUSY_CHECKS 5
 /* Longer than a restart of the agent. After that, nodes with current rules should get the addresses. */
 #define OFFER_CHECKS (10000 / CHECK_MS)
 
@@ -36,12 +33,11 @@ struct supervisor {
 	enum { SERVING, ENDING } state;
 	struct standby_input input;
 	const char *path;
-	uint16_t agent_port;
 	struct parcel parcel;
 	struct loop_fd_watch listener;
 	struct loop_timer check;
 	size_t agent_count;
-	unsigned checks_alone, checks_busy; /* In a row. */
+	unsigned checks_alone; /* In a row. */
 	/* One of these. */
 	struct edge_replay *replay;
 	struct announce *announce;
@@ -92,32 +88,15 @@ static void check_file(struct supervisor *s)
 		begin_ending(s, "its socket file was replaced or removed");
 }
 
-/* With SO_REUSEADDR, bind fails only if another socket listens. So this test never blocks an agent. */
-static bool is_port_in_use(uint16_t port, uint8_t ip_len)
-{
-	struct sockaddr_storage any;
-	const socklen_t len = ip_to_socket(&(struct ip){ .len = ip_len }, port, &any);
-	scoped_fd fd = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	const int on = 1;
-
-	return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
-	       bind(fd, (struct sockaddr *)&any, len) != 0 && errno == EADDRINUSE;
-}
-
 static void on_check(struct loop_timer *timer)
 {
 	struct supervisor *s = container_of(timer, struct supervisor, check);
 	const bool is_alone = s->agent_count == 0;
-	const bool is_busy =
-		is_alone && (is_port_in_use(s->agent_port, 4) || is_port_in_use(s->agent_port, 16));
 
 	loop_timer_start(timer, CHECK_MS);
 	s->checks_alone = is_alone ? s->checks_alone + 1 : 0;
-	s->checks_busy = is_busy ? s->checks_busy + 1 : 0;
 	if (s->announce != NULL && is_alone && s->checks_alone % OFFER_CHECKS == 0)
 		announce_offer(s->announce);
-	if (s->checks_busy == BUSY_CHECKS)
-		begin_ending(s, "an agent runs that has not connected to the standby");
 	check_file(s);
 }
 
@@ -239,14 +218,13 @@ int standby_main(char **args)
 	scoped_free char *path = mem_strdup(args[1]);
 	struct supervisor s = { .input = { .role = args[0], .dir = dirname(path) },
 				.path = args[1],
-				.agent_port = (uint16_t)strtoul(args[2], NULL, 10),
 				.listener.on_readable = on_agent };
 	scoped_err struct err *e = NULL;
 
 	prctl(PR_SET_NAME, STANDBY_NAME);
 	prctl(PR_SET_DUMPABLE, 0); /* The state has private keys. */
 	release_init();            /* The user of HAProxy is looked up. */
-	log_set_format(strcmp(args[3], "json") == 0 ? LOG_JSON : LOG_LOGFMT);
+	log_set_format(strcmp(args[2], "json") == 0 ? LOG_JSON : LOG_LOGFMT);
 	e = run_supervisor(&s);
 	if (e != NULL)
 		log_error("a standby cannot start", LOG_STR("role", args[0]), LOG_ERR(e));

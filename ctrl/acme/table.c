@@ -17,8 +17,7 @@
  *                           ingressHosts    those of them for which Ingresses may use it
  *                           redirects       those of them that are redirected to HTTPS
  *
- * In the table of Gateways, a listener's member `acme` is for earlier agents. It is true only if the
- * listener may use every name that it matches.
+ * In the table of Gateways, a listener that asks for certificates has the member `acme`.
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"

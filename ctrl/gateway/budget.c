@@ -5,8 +5,8 @@
  * Work is counted and not timed, so that all runs and all masters serve the same objects. If a run still
  * hangs or grows over many objects, the crash counts against their namespace and not against the shared key.
  *
- * Earlier releases had no budgets, and what they served must stay served. So the first run on their table
- * refuses nothing, and stores what each namespace cost as an allowance beside its budget.
+ * The table may store an allowance beside the budget of a namespace, for what it had before there were
+ * budgets. None is granted any more.
  */
 #include "api/machinery/codec/json.h"
 #include "base/limits.h"
@@ -24,18 +24,6 @@ const char *gateway_name_allowances(struct gateway_run *r)
 	return arena_printf(r->a, "%sallowances", r->table->prefix);
 }
 
-static bool has_table(struct gateway_run *r)
-{
-	struct cache_cursor at;
-
-	for (const struct cache_row *row =
-		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), GATEWAY_TABLE_NAMESPACE, &at);
-	     row != NULL; row = cache_next(&at))
-		if (gateway_is_of_table(r, row))
-			return true;
-	return false;
-}
-
 void gateway_read_allowances(struct gateway_run *r)
 {
 	const struct cache_row *row =
@@ -43,10 +31,8 @@ void gateway_read_allowances(struct gateway_run *r)
 	struct value *stored = ARENA_NEW(r->a, struct value);
 	scoped_err struct err *e = NULL;
 
-	if (!gateway_is_of_table(r, row)) {
-		r->measures_allowances = has_table(r);
+	if (!gateway_is_of_table(r, row))
 		return;
-	}
 	e = json_parse(r->a, value_bytes(value_path(gateway_read(r, row), "data.allowances")),
 		       stored);
 	if (e != NULL)
@@ -68,8 +54,7 @@ struct value gateway_list_allowances(struct gateway_run *r)
 		names[count++] = arena_text(r->a, ns);
 	qsort(names, count, sizeof(*names), text_compare);
 	for (size_t i = 0; i < count; i++) {
-		const struct budget *b = gateway_need_budget(r, names[i]);
-		const size_t amount = r->measures_allowances ? b->allowance_used : b->allowance;
+		const size_t amount = gateway_need_budget(r, names[i])->allowance;
 
 		if (amount > BUDGET / divisors[ARRAY_SIZE(divisors) - 1] / 2)
 			value_set(r->a, &all, names[i], value_int((int64_t)amount));
@@ -85,9 +70,7 @@ struct budget *gateway_need_budget(struct gateway_run *r, const char *ns)
 
 	if (b == NULL) {
 		b = ARENA_NEW(r->a, struct budget);
-		b->allowance = r->measures_allowances
-				       ? SIZE_MAX
-				       : (size_t)value_integer(value_get(r->allowances, ns));
+		b->allowance = (size_t)value_integer(value_get(r->allowances, ns));
 		map_set(&r->budgets, BYTES_STR(ns), b);
 	}
 	return b;

@@ -54,9 +54,8 @@ struct listener {
 	struct value kinds;         /* Names of the kinds of routes that it takes. */
 	struct value certificates;  /* Secrets of the table. */
 	struct fault accepted, resolved, conflict;
-	bool has_acme;          /* The controller of ACME provides its certificates, */
-	bool redirects;         /* and redirects HTTP for their hosts. */
-	bool may_use_all_names; /* The setting acme reserves none of its names for other namespaces. */
+	bool has_acme;  /* The controller of ACME provides its certificates, */
+	bool redirects; /* and redirects HTTP for their hosts. */
 	bool served;
 	int64_t routes;
 	const struct cache_row *last_route; /* Counts once, whatever its number of parentRefs. */
@@ -146,7 +145,6 @@ struct gateway_run {
 	struct budget *budget; /* Pays for the present work; NULL = none does. */
 	size_t spent;          /* By all namespaces. */
 	size_t allowances_used;
-	bool measures_allowances;       /* A release without budgets has written the table. */
 	const struct value *allowances; /* As stored, by namespace. */
 	/* Hash of a namespace and host -> row of a route whose guards the table lacks. */
 	struct map missing_guards;

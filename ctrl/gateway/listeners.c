@@ -197,9 +197,6 @@ static void read_acme(struct gateway_run *r, struct listener *l)
 	if (e != NULL)
 		fault_note(&l->resolved, "InvalidCertificateRef",
 			   "the cluster has no valid setting acme");
-	else
-		l->may_use_all_names =
-			acme_find_refusing_domain(&settings, l->host, l->parent->row->ns) == NULL;
 }
 
 /* A listener that changes from ACME to certificateRefs keeps ACME until one of them is valid. */

@@ -194,7 +194,7 @@ static struct value describe_port(struct gateway_run *r, const struct gateway *g
 		value_set(a, item, "certificates", l->certificates);
 		if (l->has_acme) {
 			value_set_str(a, item, "acmeNamespace", l->parent->row->ns);
-			value_set(a, item, "acme", value_bool(l->may_use_all_names));
+			value_set(a, item, "acme", value_object());
 			value_set(a, item, "redirect", value_bool(l->redirects));
 		}
 	}
@@ -274,6 +274,7 @@ static void require_success(struct plan *plan, uint32_t first)
 		plan->ops[i].alone = false;
 }
 
+/* Also without allowances: the previous release ignores all budgets for a table without this Secret. */
 static void plan_allowances(struct gateway_run *r, const struct value *allowances)
 {
 	const uint32_t first = r->rc->plan->op_count;
@@ -281,7 +282,7 @@ static void plan_allowances(struct gateway_run *r, const struct value *allowance
 
 	gateway_set_entry(r->a, &data, "allowances", BYTES_STR(arena_json_text(r->a, allowances)));
 	plan_secret(r, gateway_name_allowances(r), data);
-	if (r->allowances == NULL && !r->measures_allowances) /* The table is new. */
+	if (r->allowances == NULL) /* The table is new. */
 		require_success(r->rc->plan, first);
 }
 

@@ -398,10 +398,7 @@ static void judge_way_to_proxy(struct judge *j, const char *from, const struct v
 	      advice);
 }
 
-/*
- * A fault that the probes show has its finding already. A second one would count as new after an upgrade
- * from a release without a test pod. [fields: unchecked]
- */
+/* A fault that the probes show has its finding already. [fields: unchecked] */
 static bool is_shown_by_probes(const struct value *m, const char *outcome)
 {
 	if (value_path(m, "pod.problem") != NULL)

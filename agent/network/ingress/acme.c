@@ -102,7 +102,7 @@ void ingress_acme_read(struct arena *a, const struct gateway_rows *rows, struct 
 	for (size_t i = 0; i < count; i++) {
 		const struct gateway_row *row = map_get(&rows->rows, BYTES_STR(names[i]));
 
-		if (row->identity.len > 0)
+		if (row->identity.len > 0 && ret->rights != NULL)
 			add_certificate(a, row, &seen, ret);
 		add_entries(a, &row->acme, &ret->redirected, &entries);
 	}

@@ -12,13 +12,13 @@
 
 #define INGRESS_ACME_FILE "acme.map"
 
-/* Who may use which names. NULL: the masters do not say, as those of earlier releases. */
+/* Who may use which names. NULL: not known, so no issued certificate is used. */
 const struct acme_settings *ingress_acme_read_rights(struct arena *a,
 						     const struct gateway_rows *rows);
 
 struct ingress_issued {
 	struct ingress_file file;
-	const struct acme_settings *rights; /* May be NULL. */
+	const struct acme_settings *rights;
 };
 
 /* In an arena, except for the maps. Refers to the rows. */

@@ -126,13 +126,12 @@ static void add_other_hosts(struct gateway_maker *m, const struct gateway_listen
 static bool may_use_issued(const struct acme_settings *rights, const struct gateway_host *host,
 			   const char *name)
 {
-	const struct value *listener = host->listener->record,
-			   *ns = value_get(listener, "acmeNamespace");
+	const struct value *ns = value_get(host->listener->record, "acmeNamespace");
 	scoped_arena a = { 0 };
 	char *route;
 
-	if (rights == NULL || ns == NULL)
-		return value_true(value_get(listener, "acme"));
+	if (rights == NULL)
+		return false;
 	if (acme_allows(rights, name, value_cstr(&a, ns)))
 		return true;
 	if (host->oldest == NULL)
@@ -181,8 +180,7 @@ static void add_issued(struct gateway_maker *m, const struct gateway_port *port,
 		    map_get(&named, BYTES_STR(use->host)) != NULL)
 			continue;
 		certificate_list_add(m->a, list, *use);
-		if (rights != NULL)
-			withhold_reserved_names(m, port, rights, use->host, list);
+		withhold_reserved_names(m, port, rights, use->host, list);
 	}
 	map_deinit(&named);
 }

@@ -26,7 +26,7 @@ void ingress_gateways_deinit(struct ingress_gateways *g);
 /* Learns the ports of a HAProxy that an earlier agent has started. */
 void ingress_gateways_adopt(struct ingress_gateways *g);
 /* False while a load would take Gateways or certificates from that HAProxy, because the table has not arrived.
- * Otherwise Ingress does not wait for the table, which older masters refuse to send. */
+ * Otherwise Ingress does not wait for the table. */
 bool ingress_gateways_are_known(const struct ingress_gateways *g);
 /* Adds the Gateways to the routes, and reports what cannot be served. runs: HAProxy does. */
 void ingress_gateways_add(struct ingress_gateways *g, bool runs,

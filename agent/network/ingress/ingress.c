@@ -47,10 +47,10 @@
 #define LOAD_MS       1000
 #define RETRY_MS      2000 /* After a load has failed, and no Ingress was the cause. */
 #define INSPECT_MS    2000
-#define TRIM_EVERY    30   /* Inspections. */
-#define CLEANUP_MS    5000 /* Collects what expires within this time in one update. */
-#define TABLE_MS      30000 /* The wait for the table after the start. Older masters never send it. */
-#define INPUTS_MS     5000 /* Limits overlapping waits for Secrets, ConfigMaps and guards. */
+#define TRIM_EVERY    30    /* Inspections. */
+#define CLEANUP_MS    5000  /* Collects what expires within this time in one update. */
+#define TABLE_MS      30000 /* The wait for the table after the start. */
+#define INPUTS_MS     5000  /* Limits overlapping waits for Secrets, ConfigMaps and guards. */
 #define PART          "Ingress"
 #define PART_LUA      "Lua of HAProxy"
 

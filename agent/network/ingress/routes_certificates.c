@@ -80,8 +80,7 @@ static struct ingress_issued *find_issued(const struct certificates *c,
 	if (c->secrets->issued == NULL || host == NULL)
 		return NULL;
 	issued = map_get(c->secrets->issued, BYTES_STR(host->name));
-	if (issued != NULL && issued->rights != NULL &&
-	    !acme_allows(issued->rights, host->name, host->owner->ns))
+	if (issued != NULL && !acme_allows(issued->rights, host->name, host->owner->ns))
 		return NULL;
 	return issued;
 }
@@ -281,8 +280,7 @@ static void add_issued(struct certificates *c, const struct ingress_host *host)
 		return;
 	map_set(&c->hosts, BYTES_STR(host->name), &issued->file);
 	add_line(c, issued->file.name, host->name);
-	if (issued->rights != NULL)
-		withhold_reserved_names(c, host, issued->rights);
+	withhold_reserved_names(c, host, issued->rights);
 }
 
 /* A host that changes from its own certificate to ACME keeps the former until the order succeeds. */

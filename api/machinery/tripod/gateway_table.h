@@ -39,7 +39,7 @@
 /* Label of the Services and EndpointSlices of Gateways. */
 #define GATEWAY_MANAGED_LABEL "tripod.io/gateway"
 
-/* Label of nodes that serve Gateways, set by their agents. Older agents serve only Ingress. */
+/* Label of nodes that serve Gateways, set by their agents. */
 #define GATEWAY_NODE_LABEL "tripod.io/gateway-proxy"
 
 /* The ports of nodes at which HAProxy listens for Gateways: above the ephemeral ports of Linux. */

@@ -2,7 +2,6 @@
 /* step: reads the state of a node's proxy. A node that reports nothing counts as healthy. */
 #include "api/machinery/tripod/proxy_health.h"
 
-#include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 
 #define NOTE_BYTES_MAX ((size_t)8192) /* Bounds the work that one node can cause. */
@@ -11,9 +10,6 @@ const char *proxy_health_read(struct arena *a, const struct value *node)
 {
 	const struct bytes note = value_bytes(metadata_annotation(node, PROXY_HEALTH_NOTE));
 
-	/* After a downgrade, the agent maintains the condition but leaves the annotation. */
-	if (!condition_is(value_get(node, "status"), "SetupIncomplete", "True"))
-		return "";
 	return arena_text(a, BYTES(note.data, min(note.len, NOTE_BYTES_MAX)));
 }
 

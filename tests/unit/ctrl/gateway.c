@@ -262,11 +262,11 @@ TEST(gateway, a_listener_with_acme_is_served_whatever_names_are_reserved)
 	static const char settings[] =
 		"domains: [{name: x.test, namespaces: [a]}, {name: b.x.test, namespaces: [b]}]";
 	static const char *const cases[][3] = {
-		{ ACME("*.a.x.test", "'true'", ""), "", "\"acme\":true,\"redirect\":true" },
+		{ ACME("*.a.x.test", "'true'", ""), "", "\"acme\":{},\"redirect\":true" },
 		{ ACME("x.test", "'true', tripod.io/redirect: 'false'", ""), "",
 		  "\"redirect\":false" },
-		{ ACME("*.x.test", "'true'", ""), "", "\"acmeNamespace\":\"a\",\"acme\":false" },
-		{ ACME("*", "'true'", ""), "", "\"acmeNamespace\":\"a\",\"acme\":false" },
+		{ ACME("*.x.test", "'true'", ""), "", "\"acmeNamespace\":\"a\"" },
+		{ ACME("*", "'true'", ""), "", "\"acmeNamespace\":\"a\"" },
 		{ ACME("*", "'false'", "certificateRefs: [{name: absent}]"),
 		  "ResolvedRefs:InvalidCertificateRef", "\"redirect\":true" },
 		{ ACME("x.test", "always", ""), "Accepted:UnsupportedValue" },
@@ -546,17 +546,16 @@ TEST(gateway, nodes_with_older_agents_get_no_traffic)
 	fixture_end(&f);
 }
 
-static void put_node(struct fixture *f, int number, const char *incomplete, const char *ports)
+static void put_node(struct fixture *f, int number, const char *ports)
 {
 	fixture_put(f, KIND_NODE, "", arena_printf(&f->a, "n%d", number),
-		    arena_printf(
-			    &f->a,
-			    "{metadata: {labels: {" GATEWAY_NODE_LABEL
-			    ": 'true'}, annotations: {" PROXY_HEALTH_NOTE
-			    ": '%s'}}, status: {conditions: [{type: Ready, status: 'True'}, {type: "
-			    "SetupIncomplete, status: '%s'}], addresses: [{type: "
-			    "InternalIP, address: 192.0.2.%d}]}}",
-			    ports, incomplete, number));
+		    arena_printf(&f->a,
+				 "{metadata: {labels: {" GATEWAY_NODE_LABEL
+				 ": 'true'}, annotations: {" PROXY_HEALTH_NOTE
+				 ": '%s'}}, status: {conditions: [{type: Ready, status: 'True'}], "
+				 "addresses: [{type: "
+				 "InternalIP, address: 192.0.2.%d}]}}",
+				 ports, number));
 	fixture_settle(f);
 }
 
@@ -577,14 +576,14 @@ TEST(gateway, endpoints_and_status_follow_the_proxies)
 	struct fixture f;
 
 	fixture_begin(&f);
-	put_node(&f, 1, "False", PROXY_HEALTH_DOWN);
-	put_node(&f, 2, "True", "1 2");
+	put_node(&f, 1, "");
+	put_node(&f, 2, "1 2");
 	check_nodes(&f, 2, true);
-	put_node(&f, 1, "True", PROXY_HEALTH_DOWN);
+	put_node(&f, 1, PROXY_HEALTH_DOWN);
 	check_nodes(&f, 1, true);
 	port = value_at(value_path(fixture_get(&f, KIND_SERVICE, "a", "g-tripod"), "spec.ports"),
 			0);
-	put_node(&f, 2, "True",
+	put_node(&f, 2,
 		 arena_printf(&f.a, "1 %d", (int)value_integer(value_get(port, "targetPort"))));
 	check_nodes(&f, 2, false);
 	fixture_end(&f);

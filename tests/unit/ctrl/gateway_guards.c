@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Guards that cannot be updated or enforced, and what they cost other namespaces. */
+#include "api/machinery/codec/json.h"
+#include "base/limits.h"
 #include "tests/unit/ctrl/gateway_fixture.h"
 
 #define GUARD                                                                                      \
@@ -100,11 +102,16 @@ TEST(gateway, costly_guards_close_only_the_newest_routes_of_their_namespace)
 	fixture_end(&f);
 }
 
-/* Earlier releases write the same table without that Secret. */
-static void remove_allowances(struct fixture *f, const char *name)
+/* Gives the namespace "a" three budgets more. */
+static void store_allowance(struct fixture *f, const char *name)
 {
-	CHECK(fixture_get(f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name) != NULL);
-	fixture_store(f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name, BYTES(NULL, 0));
+	const char *json = arena_printf(&f->a, "{\"a\":%lld}", 3 * (long long)LIMIT_GATEWAY_WORK);
+	scoped_buf text = { 0 };
+
+	json_write_base64(&text, BYTES_STR(json));
+	fixture_put(f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name,
+		    arena_printf(&f->a, "{type: " GATEWAY_TABLE_TYPE ", data: {allowances: %.*s}}",
+				 BYTES_ARGS(buf_bytes(&text))));
 	fixture_settle(f);
 }
 
@@ -118,7 +125,7 @@ static void put_routes(struct fixture *f, const char *ns, int first, int last)
 	fixture_settle(f);
 }
 
-TEST(gateway, routes_from_before_budgets_stay_served_and_cost_others_nothing)
+TEST(gateway, a_stored_allowance_serves_more_routes_and_costs_others_nothing)
 {
 	struct fixture f;
 
@@ -127,11 +134,15 @@ TEST(gateway, routes_from_before_budgets_stay_served_and_cost_others_nothing)
 	put_costly_middleware(&f, "b");
 	put_routes(&f, "a", 0, 39);
 	CHECK_STR(state_of(&f, "/a-r39"), "closed");
-	remove_allowances(&f, "tripod-gateway-allowances");
-	put_routes(&f, "a", 40, 52);
+	fixture_store(&f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, "tripod-gateway-allowances",
+		      BYTES(NULL, 0));
+	fixture_settle(&f);
+	CHECK_STR(state_of(&f, "/a-r39"), "closed");
+	store_allowance(&f, "tripod-gateway-allowances");
+	put_routes(&f, "a", 40, 59);
 	put_routes(&f, "b", 60, 72);
-	CHECK_STR(state_of(&f, "/a-r47"), "guarded");
-	CHECK_STR(state_of(&f, "/a-r52"), "closed");
+	CHECK_STR(state_of(&f, "/a-r39"), "guarded");
+	CHECK_STR(state_of(&f, "/a-r59"), "closed");
 	CHECK_STR(state_of(&f, "/b-r67"), "guarded");
 	CHECK_STR(state_of(&f, "/b-r72"), "closed");
 	fixture_end(&f);
@@ -212,7 +223,7 @@ TEST(middleware, costly_guards_close_only_the_newest_ingresses_of_their_namespac
 	fixture_settle(&f);
 	CHECK(has_steps(&f, "a-i0") && !has_steps(&f, "a-i14") && has_steps(&f, "b-i"));
 	CHECK(strstr(f.events, "too costly") != NULL);
-	remove_allowances(&f, "tripod-guards-allowances");
+	store_allowance(&f, "tripod-guards-allowances");
 	CHECK(has_steps(&f, "a-i14"));
 
 	/* The allowance outlasts a mistake that leaves no valid Ingress. */
