@@ -289,7 +289,7 @@ static void adapt_ingress(struct migrant *m, struct findings *f)
 {
 	struct bytes name = ingress_class_name(&m->value);
 
-	ingress_guards_mark(m->a, &m->value, NULL);
+	ingress_guards_mark(m->a, &m->value);
 	if (!ingress_class_is_ours(name, NULL))
 		findings_add(f, FINDING_INGRESS_CLASS, m->name,
 			     name.len > 0 ? arena_text(m->a, name) : "no class");

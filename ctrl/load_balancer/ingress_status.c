@@ -115,7 +115,7 @@ static const struct value *find_class(struct reconcile *rc, const struct value *
 	return row == NULL ? NULL : cache_read(rc->arena, row);
 }
 
-/* Returns why the default of its class does not redirect an Ingress, or NULL. */
+/* Returns why its class's default for redirects has no effect, or NULL. */
 static const char *check_class_redirect(struct reconcile *rc, const struct value *ingress)
 {
 	const struct value *text =
@@ -144,7 +144,8 @@ static void report_annotations(struct reconcile *rc, const struct cache_row *row
 	ingress_options_read(rc->arena, ingress, &options);
 	for (size_t i = 0; i < options.problem_count; i++)
 		value_append(rc->arena, &problems, value_str(options.problems[i]));
-	if (of_class != NULL && options.inherits_redirect)
+	if (of_class != NULL && options.inherits_redirect &&
+	    value_count(value_path(ingress, "spec.tls")) > 0)
 		value_append(rc->arena, &problems, value_str(of_class));
 	VALUE_FOR(text, &problems)
 		hash = (hash * 31 + hash_bytes(value_bytes(text))) | 1;

@@ -296,26 +296,14 @@ static void judge_tls(struct judge *j, const struct value *ingress, const struct
 
 static void judge_guards(struct judge *j, const struct value *ingress)
 {
-	const struct value *annotations = metadata_annotations(ingress),
-			   *mark = value_get(annotations, INGRESS_GUARDS);
+	const struct bytes guard = ingress_guards_find_closing(ingress);
 	const char *name = health_name_object(j->a, ingress);
 
-	if (value_is(mark, "ignore"))
-		return;
-	for (size_t i = 0; i < value_member_count(annotations); i++) {
-		const struct member *m = value_member_at(annotations, i);
-		const enum ingress_guard guard = ingress_guard_of(m);
-
-		if (guard == INGRESS_GUARD_NONE || (guard != INGRESS_GUARD_UNKNOWN && mark != NULL))
-			continue;
+	if (guard.len > 0)
 		JUDGE(j, IngressUnguarded, WARNING, name,
-		      mark == NULL
-			      ? "it serves all clients despite an annotation of another controller"
-			      : "it answers 503 because of an annotation of another controller",
+		      "it answers 503 because of an annotation of another controller",
 		      "replace it with supported annotations, or set " INGRESS_GUARDS "=ignore",
-		      arena_text(j->a, member_key(m)), name);
-		return;
-	}
+		      arena_text(j->a, guard), name);
 }
 
 /* For one without an address. Other controllers need not publish theirs. */

@@ -53,6 +53,12 @@ static const char route[] =
 	"if { var(txn.route) -m sub | }\n"
 	"http-request set-var(txn.canary) var(txn.route),field(4,|) if has_options\n";
 
+/* The redirect that needs no annotation. The header is tested first, which spares HTTPS the lookup. */
+static const char to_https[] =
+	"http-request redirect location https://%[var(txn.name)]%[pathq] code 308 "
+	"if !{ req.hdr(X-Forwarded-Proto) https } !challenge "
+	"{ var(txn.host),concat(:ssl:,txn.object),map_str(options.map) -m found }\n";
+
 /* Each rule costs time. An Ingress without options has no guards either, and needs only this of the rest. */
 static const char without_options[] =
 	"http-request add-header X-Forwarded-For %[var(sess.peer)] "
@@ -411,6 +417,7 @@ void ingress_config_options(const struct ingress_routes *routes, const char *con
 	if (!routes->has_options)
 		return;
 	write_rules(out, route);
+	write_rules(out, to_https);
 	write_rules(out, without_options);
 	for (size_t i = 0; i < header_count; i++)
 		write_header(headers[i], i, out);

@@ -501,6 +501,46 @@ static void add_fallbacks(struct merger *m, const struct ingress_row *const *row
 	map_deinit(&by_namespace);
 }
 
+/* ---- redirects ---- */
+
+static bool has_tls(const struct ingress_hosts *h, const char *ns, const char *host)
+{
+	scoped_free char *exact = mem_printf("%s %s", ns, host);
+	scoped_free char *wildcard = mem_printf("%s *%s", ns, strchrnul(host, '.'));
+
+	return map_get(&h->tls, BYTES_STR(exact)) != NULL ||
+	       (strchr(host, '.') != NULL && map_get(&h->tls, BYTES_STR(wildcard)) != NULL);
+}
+
+static void add_tls(struct merger *m, const struct ingress_row *row, const char *name)
+{
+	struct ingress_host *host = map_get(&m->hosts->by_name, BYTES_STR(name));
+	const char *key = arena_printf(m->a, "%s %s", row->ns, name);
+
+	map_set(&m->hosts->tls, BYTES_STR(key), m->hosts);
+	if (host != NULL && ingress_host_trusts(host, row->ns))
+		host->has_tls = true;
+}
+
+/* An alias has the certificate of the first host of its Ingress. */
+static void find_tls(struct merger *m, const struct ingress_row *row)
+{
+	for (size_t i = 0; i < row->tls_count; i++)
+		for (size_t j = 0; j < row->tls[i].host_count; j++)
+			add_tls(m, row, row->tls[i].hosts[j]);
+	if (row->host_count == 0 || !has_tls(m->hosts, row->ns, row->hosts[0]))
+		return;
+	for (size_t i = 0; i < row->options.alias_count; i++)
+		add_tls(m, row, row->options.aliases[i]);
+}
+
+/* As in ingress-nginx, `tls` counts for all Ingresses of its host. But that of a guest is only for the guest. */
+bool ingress_hosts_redirect(const struct ingress_hosts *h, const struct ingress_host *host,
+			    const struct ingress_row *row)
+{
+	return row->redirects && (host->has_tls || has_tls(h, row->ns, host->name));
+}
+
 /* ---- order ---- */
 
 static int compare_numbers(size_t a, size_t b)
@@ -559,6 +599,8 @@ void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 	for (size_t i = 0; i < count; i++)
 		if (rows[i]->options.canary && !rows[i]->closed)
 			add_canaries(&m, rows[i]);
+	for (size_t i = 0; i < count; i++)
+		find_tls(&m, rows[i]);
 	close_unguarded(&m);
 	drop_intruders(&m);
 	add_fallbacks(&m, rows, count);
@@ -573,4 +615,5 @@ void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 void ingress_hosts_deinit(struct ingress_hosts *h)
 {
 	map_deinit(&h->by_name);
+	map_deinit(&h->tls);
 }

@@ -11,6 +11,7 @@ struct ingress_host {
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
 	/* The Ingress whose default backend applies; NULL = none. */
 	const struct ingress_row *fallback;
+	bool has_tls;           /* The owner, or a namespace that counts as it, has `tls` for it. */
 	size_t patterns;        /* Its rules that need regular expressions. */
 	size_t number;          /* In the order of age. */
 	unsigned guests;        /* Other namespaces with rules for it. */
@@ -47,6 +48,8 @@ struct ingress_hosts {
 	struct ingress_host **items;
 	size_t count;
 	struct map by_name;
+	struct map
+		tls; /* A set of "ns host": an Ingress of the namespace has `tls` for the name. */
 	/* By host, those with few expressions first; of two that match a request, the earlier one applies. */
 	struct ingress_rule *rules;
 	size_t rule_count;
@@ -63,6 +66,9 @@ struct ingress_host *ingress_hosts_find(const struct ingress_hosts *h, const cha
 bool ingress_host_trusts(const struct ingress_host *host, const char *ns);
 /* Whether the owner has named namespaces, and not this one. */
 bool ingress_host_excludes(const struct ingress_host *host, const char *ns);
+/* Whether plain HTTP to the host is redirected where this Ingress would serve it. */
+bool ingress_hosts_redirect(const struct ingress_hosts *h, const struct ingress_host *host,
+			    const struct ingress_row *row);
 /* Whether the rule is for challenges of ACME (RFC 8555, 8.3), and for nothing else. */
 bool ingress_rule_is_challenge(const struct ingress_rule *rule);
 

@@ -76,6 +76,7 @@ struct maker {
 	const struct map *headers;
 	struct ingress_problems *problems;
 	struct ingress_hosts hosts;
+	bool has_redirects;
 	struct map cookies; /* Host -> struct cookie. */
 	struct map names;   /* Key of an Ingress -> the same with its digest. */
 };
@@ -138,7 +139,7 @@ static bool is_https_port(const struct service_port *port)
 	       (port->port == 443 || bytes_has_prefix(BYTES_STR(port->name), BYTES_STR("https")));
 }
 
-/* The Ingress decides, then the Service, then the class. */
+/* The Ingress decides, then the Service, then its port. */
 static enum ingress_protocol choose_protocol(const struct ingress_row *row,
 					     const struct service *service, const char *port)
 {
@@ -146,7 +147,7 @@ static enum ingress_protocol choose_protocol(const struct ingress_row *row,
 		return row->options.protocol;
 	if (service->spec->as_backend->has_protocol)
 		return service->spec->as_backend->protocol;
-	if (row->detects_https && is_https_port(services_find_tcp_port(service->spec, port)))
+	if (is_https_port(services_find_tcp_port(service->spec, port)))
 		return INGRESS_HTTPS;
 	return INGRESS_HTTP;
 }
@@ -445,7 +446,8 @@ static const char *write_route(struct maker *m, const struct ingress_rule *r)
 	const struct ingress_row *row = r->row;
 	const struct ingress_path *p = &row->paths[r->number];
 	bool challenge =
-		(has_options(row) || r->host->clients != NULL) && ingress_rule_is_challenge(r);
+		ingress_rule_is_challenge(r) && (has_options(row) || r->host->clients != NULL ||
+						 ingress_hosts_redirect(&m->hosts, r->host, row));
 	const char *route, *name;
 
 	if (r->closed)
@@ -465,6 +467,17 @@ static const char *write_route(struct maker *m, const struct ingress_rule *r)
 static const char *with_object(struct maker *m, const struct ingress_row *row, const char *route)
 {
 	return arena_printf(m->a, "Ingress/%s;%s", (const char *)row->key.data, route);
+}
+
+/* The entry is for a host and an Ingress, since only some hosts of an Ingress may have TLS. */
+static void add_redirect(struct maker *m, const struct ingress_host *host,
+			 const struct ingress_row *row)
+{
+	if (!ingress_hosts_redirect(&m->hosts, host, row))
+		return;
+	m->has_redirects = true;
+	add_named_option(m, name_host(m, host),
+			 arena_printf(m->a, "ssl:Ingress/%s", (const char *)row->key.data), "1");
 }
 
 /* The subject is "a.example|/the/path". */
@@ -502,6 +515,7 @@ static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place
 	const char *route = with_object(m, r->row, write_route(m, r));
 	scoped_buf key = { 0 };
 
+	add_redirect(m, r->host, r->row);
 	if (r->match == INGRESS_PATTERN) {
 		begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS);
 		ingress_path_write(&key, BYTES_STR(r->path), true);
@@ -606,6 +620,7 @@ static void add_default(struct maker *m, const struct ingress_host *host)
 
 	if (has_options(row))
 		route = arena_printf(m->a, "%s|%s", route, name_path(m, row, row->path_count));
+	add_redirect(m, host, row);
 	add_entry(m, FILE_DEFAULTS, BYTES_STR(name_host(m, host)), with_object(m, row, route));
 }
 
@@ -701,7 +716,7 @@ void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 		ret->has_patterns |= m.hosts.items[i]->patterns > 0;
 		ret->has_clients |= m.hosts.items[i]->clients != NULL;
 	}
-	ret->has_options = ret->has_clients;
+	ret->has_options = ret->has_clients || m.has_redirects;
 	for (size_t i = 0; i < count; i++) {
 		if (rows[i]->closed)
 			continue;

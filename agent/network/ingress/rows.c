@@ -19,8 +19,7 @@
 
 struct ingress_class {
 	bool ours, seen;
-	bool redirects; /* To HTTPS, by default. */
-	bool detects_https;
+	bool redirects;   /* To HTTPS, by default. */
 	char *namespaces; /* Owned; see ingress_namespaces_read. */
 	uint32_t name_len;
 	char name[];
@@ -237,11 +236,10 @@ void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_
 				     .ours = ingress_class_is_ours(name, ingress_class),
 				     .seen = true,
 				     .name_len = (uint32_t)name.len };
-	ingress_option_boolean(
-		value_cstr(&a, metadata_annotation(ingress_class, INGRESS_SSL_REDIRECT)),
-		&c->redirects);
-	c->detects_https =
-		value_is(metadata_annotation(ingress_class, INGRESS_DETECT_HTTPS), "true");
+	if (ingress_option_boolean(
+		    value_cstr(&a, metadata_annotation(ingress_class, INGRESS_SSL_REDIRECT)),
+		    &c->redirects) != NULL)
+		c->redirects = true;
 	memcpy(c->name, name.data, name.len);
 	ingress_rows_remove_class(r, name);
 	map_set(&r->classes, BYTES(c->name, c->name_len), c);
@@ -301,12 +299,9 @@ static void add_option(struct ingress_row *row, const char *name, const char *va
 	o->items[o->count++] = (struct ingress_option){ name, value };
 }
 
-/* The class may be NULL. */
-static void complete_options(struct ingress_row *row, const struct ingress_class *ingress_class)
+static void complete_options(struct ingress_row *row)
 {
 	row->options.count = row->own_option_count;
-	if (ingress_class != NULL && ingress_class->redirects && row->options.inherits_redirect)
-		add_option(row, "ssl", "1");
 	if (row->guards != NULL)
 		add_option(row, "guards", row->guards);
 	else if (row->options.middlewares != NULL || row->content == INGRESS_OUTLINE)
@@ -325,8 +320,10 @@ static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
 {
 	const struct ingress_class *ingress_class = map_get(&r->classes, row->ingress_class);
 
-	complete_options(row, ingress_class);
-	row->detects_https = ingress_class != NULL && ingress_class->detects_https;
+	complete_options(row);
+	row->redirects = row->options.inherits_redirect
+				 ? ingress_class == NULL || ingress_class->redirects
+				 : row->options.wants_redirect;
 	row->class_namespaces = ingress_class == NULL ? NULL : ingress_class->namespaces;
 	return is_ours(r, row);
 }

@@ -59,7 +59,7 @@ struct ingress_row {
 	const char *namespaces, *class_namespaces;
 	const char *created;        /* As text, which sorts chronologically. */
 	struct bytes ingress_class; /* "": no class. */
-	bool detects_https;         /* By its class; set by ingress_rows_served. */
+	bool redirects;             /* To HTTPS, on hosts with TLS. Set by ingress_rows_served. */
 	bool has_default;
 	struct ingress_backend fallback; /* spec.defaultBackend */
 	const char **hosts;              /* Hosts of the rules; "*" for a rule without one. */

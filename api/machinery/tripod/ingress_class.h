@@ -14,9 +14,8 @@
 #define INGRESS_NODE_LABEL "tripod.io/ingress"
 /* Annotation of the oldest Ingress of a host, or of its class: the other namespaces that may use the host. */
 #define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
-/* Annotation of a class: "true" makes ssl-redirect the default of its Ingresses. */
+/* Annotation of a class: "false" makes that the default for ssl-redirect of its Ingresses. */
 #define INGRESS_SSL_REDIRECT "tripod.io/ssl-redirect"
-/* Annotation of a class: "true" makes HTTPS the default for ports of Services that are 443 or named "https...". */
 #define INGRESS_DETECT_HTTPS "tripod.io/detect-https-ports"
 
 /* The class in the spec of an Ingress, or in the deprecated annotation; borrowed. Empty: no class,

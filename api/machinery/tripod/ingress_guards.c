@@ -3,7 +3,6 @@
 #include "api/machinery/tripod/ingress_guards.h"
 
 #include "api/machinery/metadata.h"
-#include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
 
 #define BLANKS " \t\r\n"
@@ -112,22 +111,14 @@ enum ingress_guard ingress_guard_of(const struct member *annotation)
 	return INGRESS_GUARD_NONE;
 }
 
-void ingress_guards_mark(struct arena *a, struct value *ingress, const struct value *old)
+void ingress_guards_mark(struct arena *a, struct value *ingress)
 {
 	struct value *annotations = metadata_annotations(ingress);
-	const struct value *exempt = metadata_annotations(old);
 
 	if (value_get(annotations, INGRESS_GUARDS) != NULL)
 		return;
-	if (value_get(exempt, INGRESS_GUARDS) != NULL ||
-	    !bytes_eq(ingress_class_name(ingress), ingress_class_name(old)))
-		exempt = NULL;
 	for (size_t i = 0; i < value_member_count(annotations); i++) {
-		const struct member *m = value_member_at(annotations, i);
-
-		if (ingress_guard_of(m) == INGRESS_GUARD_NONE ||
-		    bytes_eq(value_bytes(&m->value),
-			     value_bytes(value_get_key(exempt, member_key(m)))))
+		if (ingress_guard_of(value_member_at(annotations, i)) == INGRESS_GUARD_NONE)
 			continue;
 		value_set_str(a, annotations, INGRESS_GUARDS, "refuse");
 		value_sort(annotations);
@@ -137,10 +128,9 @@ void ingress_guards_mark(struct arena *a, struct value *ingress, const struct va
 
 struct bytes ingress_guards_find_closing(const struct value *ingress)
 {
-	const struct value *annotations = metadata_annotations(ingress),
-			   *mark = value_get(annotations, INGRESS_GUARDS);
+	const struct value *annotations = metadata_annotations(ingress);
 
-	if (mark == NULL || value_is(mark, "ignore"))
+	if (value_is(value_get(annotations, INGRESS_GUARDS), "ignore"))
 		return BYTES(NULL, 0);
 	for (size_t i = 0; i < value_member_count(annotations); i++) {
 		const struct member *m = value_member_at(annotations, i);
@@ -158,8 +148,7 @@ static const char *judge_effect(struct bytes key)
 	    bytes_has_prefix(key, BYTES_STR(INGRESS_ANNOTATIONS)))
 		return NULL;
 	if (memmem(key.data, key.len, "ssl-redirect", strlen("ssl-redirect")) != NULL)
-		return "has no effect; use " INGRESS_ANNOTATIONS
-		       "ssl-redirect, or " INGRESS_SSL_REDIRECT " on the IngressClass";
+		return "has no effect; use " INGRESS_ANNOTATIONS "ssl-redirect";
 	return "has no effect";
 }
 
@@ -211,9 +200,6 @@ const char *ingress_option_foreign(struct ingress_reader *r, const struct member
 		return read_priority(r, value_cstr(r->a, &annotation->value));
 	if (guard == INGRESS_GUARD_NONE)
 		return judge_effect(member_key(annotation));
-	if (mark == NULL)
-		return "is not enforced: all clients are served; set " INGRESS_GUARDS
-		       " to refuse or ignore";
 	if (guard == INGRESS_GUARD_MIDDLEWARES)
 		return read_middlewares(r, &annotation->value, mark);
 	if (guard == INGRESS_GUARD_TLS) {

@@ -314,45 +314,40 @@ static struct value make_annotated(struct arena *a, const char *annotations)
 	return v;
 }
 
-TEST(ingress_guards, close_an_ingress_unless_it_was_served_before)
+TEST(ingress_guards, close_an_ingress_unless_it_ignores_them)
 {
 	static const struct {
-		const char *stored, *written, *option;
+		const char *annotations, *option;
 		size_t problems;
 	} rows[] = {
-		{ "", LOGIN, "closed", 1 },
-		{ LOGIN, LOGIN "a: b", "", 1 },
-		{ LOGIN, "konghq.com/plugins: other", "closed", 1 },
-		{ LOGIN, LOGIN "kubernetes.io/ingress.class: tripod", "closed", 1 },
-		{ LOGIN INGRESS_GUARDS ": refuse", LOGIN, "closed", 1 },
-		{ "", LOGIN INGRESS_GUARDS ": ignore", "", 0 },
-		{ "", LOGIN INGRESS_GUARDS ": ignor", "closed", 1 },
-		{ LOGIN, INGRESS_GUARDS ": refuse", "", 0 },
-		{ "", ROUTER "middlewares: ''", "", 1 },
-		{ "", ROUTER "entryPoints: websecure", "ssl", 0 },
-		{ "", ROUTER "entrypoints: 'websecure, web'", "", 1 },
-		{ "", ROUTER "entrypoints: vpn", "closed", 1 },
-		{ "", ROUTER "tls: 'true'", "ssl", 0 },
-		{ "", "haproxy.org/allow-list: 192.0.2.1", "closed", 1 },
-		{ "", "ingress.kubernetes.io/force-ssl-redirect: 'true'", "", 1 },
-		{ "", "projectcontour.io/websocket-routes: /, nginx.org/hsts: 'true'", "", 2 },
-		{ "", "cert-manager.io/issuer: a, not-nginx.org/a: b", "", 0 },
-		{ "", SNIPPET, "closed", 1 },
-		{ SNIPPET, SNIPPET, "", 1 },
-		{ "", SNIPPET INGRESS_GUARDS ": ignore", "", 1 },
-		{ "", INGRESS_ANNOTATIONS "server-snippet: ' '", "", 1 },
-		{ "", "nginx.org/location-snippets: internal;", "closed", 1 },
-		{ "", "kubernetes.io/ingress.allow-http: 'false'", "ssl", 0 },
-		{ "", "kubernetes.io/ingress.allow-http: 'true'", "", 0 },
+		{ LOGIN, "closed", 1 },
+		{ "konghq.com/plugins: other", "closed", 1 },
+		{ LOGIN INGRESS_GUARDS ": refuse", "closed", 1 },
+		{ LOGIN INGRESS_GUARDS ": ignore", "", 0 },
+		{ LOGIN INGRESS_GUARDS ": ignor", "closed", 1 },
+		{ INGRESS_GUARDS ": refuse", "", 0 },
+		{ ROUTER "middlewares: ''", "", 1 },
+		{ ROUTER "entryPoints: websecure", "ssl", 0 },
+		{ ROUTER "entrypoints: 'websecure, web'", "", 1 },
+		{ ROUTER "entrypoints: vpn", "closed", 1 },
+		{ ROUTER "tls: 'true'", "ssl", 0 },
+		{ "haproxy.org/allow-list: 192.0.2.1", "closed", 1 },
+		{ "ingress.kubernetes.io/force-ssl-redirect: 'true'", "", 1 },
+		{ "projectcontour.io/websocket-routes: /, nginx.org/hsts: 'true'", "", 2 },
+		{ "cert-manager.io/issuer: a, not-nginx.org/a: b", "", 0 },
+		{ SNIPPET, "closed", 1 },
+		{ SNIPPET INGRESS_GUARDS ": ignore", "", 1 },
+		{ INGRESS_ANNOTATIONS "server-snippet: ' '", "", 1 },
+		{ "nginx.org/location-snippets: internal;", "closed", 1 },
+		{ "kubernetes.io/ingress.allow-http: 'false'", "ssl", 0 },
+		{ "kubernetes.io/ingress.allow-http: 'true'", "", 0 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		scoped_arena a = { 0 };
-		struct value old = make_annotated(&a, rows[i].stored),
-			     v = make_annotated(&a, rows[i].written);
+		const struct value v = make_annotated(&a, rows[i].annotations);
 		struct ingress_options o;
 
-		ingress_guards_mark(&a, &v, &old);
 		ingress_options_read(&a, &v, &o);
 		CHECK_STR(o.count > 0 ? o.items[0].name : "", rows[i].option);
 		CHECK_INT(o.problem_count, rows[i].problems);
@@ -361,30 +356,26 @@ TEST(ingress_guards, close_an_ingress_unless_it_was_served_before)
 	}
 }
 
-TEST(ingress_guards, middlewares_apply_unless_the_ingress_was_served_without_them)
+TEST(ingress_guards, middlewares_apply_unless_the_ingress_ignores_them)
 {
 	static const struct {
-		const char *stored, *written;
+		const char *annotations;
 		bool apply;
 	} rows[] = {
-		{ "", ROUTER "middlewares: a", true },
-		{ ROUTER "middlewares: b", ROUTER "middlewares: a", true },
-		{ ROUTER "middlewares: a", ROUTER "middlewares: a", false },
-		{ "", ROUTER "middlewares: a, " INGRESS_GUARDS ": ignore", false },
+		{ ROUTER "middlewares: a", true },
+		{ ROUTER "middlewares: a, " INGRESS_GUARDS ": ignore", false },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		scoped_arena a = { 0 };
-		struct value old = make_annotated(&a, rows[i].stored),
-			     v = make_annotated(&a, rows[i].written);
+		struct value v = make_annotated(&a, rows[i].annotations);
 		struct ingress_options o;
 
-		ingress_guards_mark(&a, &v, &old);
 		ingress_options_read(&a, &v, &o);
 		CHECK_STR(o.middlewares ?: "", rows[i].apply ? "a" : "");
 		CHECK_INT(o.guarded, rows[i].apply);
 		CHECK_INT(o.problem_count, !rows[i].apply);
-		/* Older agents need the mark to refuse requests. */
+		ingress_guards_mark(&a, &v);
 		CHECK_INT(
 			value_is(value_get(value_path(&v, "metadata.annotations"), INGRESS_GUARDS),
 				 "refuse"),

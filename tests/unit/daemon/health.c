@@ -238,7 +238,7 @@ static const struct health_case cases[] = {
 	{ "status: {}, local: [{name: m, disks: [{readOnly: true}]}]",
 	  "error disk m; skipped node " },
 	{ MEMBERS("{name: a}, {name: m}") "," MACHINE(""), "skipped files m" },
-	{ OBJECTS(GUARDED("")), "warning Ingress s/x", "serves all clients" },
+	{ OBJECTS(GUARDED("")), "warning Ingress s/x", "503" },
 	{ OBJECTS(GUARDED("tripod.io/unsupported-guards: refuse")), "warning Ingress s/x", "503" },
 	{ OBJECTS(GUARDED("tripod.io/unsupported-guards: ignore")), "" },
 	{ OBJECTS(INGRESS), "warning Ingress s/x" },

@@ -196,7 +196,7 @@ static void validate_ingress_status(const struct value *object, const struct val
 
 static void prepare_ingress(struct api_request *r)
 {
-	ingress_guards_mark(r->a, &r->object, &r->old);
+	ingress_guards_mark(r->a, &r->object);
 }
 
 static void warn_ingress(struct api_request *r)
