@@ -70,8 +70,7 @@ void defaults_add_ingress_class(struct arena *a, struct value *objects)
 	static const char ingress_class[] =
 		"{\"apiVersion\":\"networking.k8s.io/v1\",\"kind\":\"IngressClass\","
 		"\"metadata\":{\"name\":\"" INGRESS_CLASS "\",\"generation\":1,"
-		"\"annotations\":{\"ingressclass.kubernetes.io/is-default-class\":\"true\","
-		"\"" INGRESS_DETECT_HTTPS "\":\"true\"}},"
+		"\"annotations\":{\"ingressclass.kubernetes.io/is-default-class\":\"true\"}},"
 		"\"spec\":{\"controller\":\"" INGRESS_CONTROLLER "\"}}";
 
 	value_append(a, objects, value_str(ingress_class));

@@ -16,7 +16,6 @@
 #define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
 /* Annotation of a class: "false" makes that the default for ssl-redirect of its Ingresses. */
 #define INGRESS_SSL_REDIRECT "tripod.io/ssl-redirect"
-#define INGRESS_DETECT_HTTPS "tripod.io/detect-https-ports"
 
 /* The class in the spec of an Ingress, or in the deprecated annotation; borrowed. Empty: no class,
  * so no controller serves it. */

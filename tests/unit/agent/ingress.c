@@ -597,64 +597,6 @@ TEST(ingress_routes, hosts_use_existing_certificates)
 	teardown(&f);
 }
 
-TEST(ingress_routes, hosts_with_tls_are_redirected)
-{
-#define TWO_HOSTS  DEFAULT("s") ",'rules':[{'host':'a.example'},{'host':'b.test'}]"
-#define TLS(hosts) ",'tls':[{'secretName':'one','hosts':[" hosts "]}]"
-#define DECLINES   "'nginx.ingress.kubernetes.io/ssl-redirect':'false'"
-	static const struct {
-		const char *spec, *annotations, *of_class;
-		const char *second_ns, *second_spec; /* A newer Ingress. */
-		bool a, b;
-	} cases[] = {
-		{ TWO_HOSTS, "", "" },
-		{ TWO_HOSTS TLS("'a.example'"), "", "", .a = true },
-		{ TWO_HOSTS TLS("'*.test'"), "", "", .b = true },
-		{ TWO_HOSTS TLS(""), "", "", .a = true, .b = true },
-		{ TWO_HOSTS TLS(""), DECLINES, "" },
-		{ TWO_HOSTS TLS(""), "", "'" INGRESS_SSL_REDIRECT "':'false'" },
-		{ TWO_HOSTS TLS(""), "", "'" INGRESS_SSL_REDIRECT "':'no'", .a = true, .b = true },
-		{ TWO_HOSTS, "", "", "n", TLS("'a.example'"), .a = true },
-		{ TWO_HOSTS, "", "", "guest", TLS("'a.example'") },
-	};
-	static const char ingress[] =
-		"{'metadata':{'namespace':'%s','name':'%s','creationTimestamp':'%d-01-01T00:00:00Z'"
-		",'annotations':{%s}},'spec':{'ingressClassName':'tripod'%s}}";
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct fixture f;
-		struct arena *a = &f.world.arena;
-		const char *options;
-		struct value v;
-
-		setup(&f);
-		v = proxy_world_json(a,
-				     arena_printf(a, ingress, "n", "i", 2025, cases[i].annotations,
-						  arena_printf(a, ",%s", cases[i].spec)));
-		ingress_rows_put(&f.rows, &v);
-		if (cases[i].second_ns != NULL) {
-			v = proxy_world_json(a, arena_printf(a, ingress, cases[i].second_ns, "k",
-							     2026, "", cases[i].second_spec));
-			ingress_rows_put(&f.rows, &v);
-		}
-		v = proxy_world_json(a, arena_printf(a,
-						     "{'metadata':{'name':'tripod','annotations':{%"
-						     "s}},'spec':{'controller':'" INGRESS_CONTROLLER
-						     "'}}",
-						     cases[i].of_class));
-		ingress_rows_put_class(&f.rows, &v);
-		make(&f);
-		options = number_digests(a, raw_file(&f, "options.map"));
-		CHECK_INT(strstr(options, "a.example") != NULL, cases[i].a);
-		CHECK_INT(strstr(options, "b.test") != NULL, cases[i].b);
-		CHECK_INT(strstr(options, ":ssl:Ingress/n/i 1\n") != NULL,
-			  cases[i].a || cases[i].b);
-		CHECK_INT(f.routes.has_options, cases[i].a || cases[i].b);
-		teardown(&f);
-	}
-#undef TLS
-}
-
 TEST(ingress_routes, a_certificate_for_many_hosts_passes_over_those_of_other_namespaces)
 {
 #define HOSTLESS   "'rules':[{}],'tls':[{'secretName':'one'}]"

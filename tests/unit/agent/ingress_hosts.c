@@ -345,3 +345,79 @@ TEST(ingress_rows, an_ingress_that_is_set_aside_keeps_its_requests_from_other_te
 		ingress_rows_deinit(&rows);
 	}
 }
+
+/* Host and path of each rule that is redirected. */
+static const char *list_redirects(struct ingress_rows *rows, struct arena *a)
+{
+	struct ingress_problems problems = { .a = a };
+	const struct ingress_row **list;
+	struct ingress_hosts hosts;
+	size_t left_out,
+		count = ingress_rows_served(rows, (size_t)LIMIT_INGRESS_PATHS, a, &list, &left_out);
+	const char *text = "";
+
+	ingress_hosts_make(list, count, &problems, &hosts);
+	for (const struct ingress_rule *r = hosts.rules; r < hosts.rules + hosts.rule_count; r++)
+		if (ingress_hosts_redirect(&hosts, r->host, r->row))
+			text = arena_printf(a, "%s%s%s ", text, r->host->name, r->path);
+	ingress_hosts_deinit(&hosts);
+	ingress_problems_deinit(&problems);
+	return text;
+}
+
+TEST(ingress_hosts, those_with_tls_are_redirected)
+{
+#define REDIRECT(value) NGINX("ssl-redirect", value)
+	/* The second Ingress has `tls` with these hosts. */
+	static const struct {
+		struct object objects[2];
+		const char *tls_hosts, *of_class, *want;
+	} rows[] = {
+		{ { { "a", "h", "/", "" }, { "a", "i", "/", "" } }, "", "", "i/ " },
+		{ { { "a", "h", "/", "" }, { "a", "i", "/", "" } }, "'other'", "", "" },
+		{ { { "a", "h", "/", "" }, { "a", "h", "/b", "" } }, "'h'", "", "h/b/ h/ " },
+		{ { { "a", "h.x", "/", "" }, { "a", "i.y", "/", "" } }, "'*.x'", "", "h.x/ " },
+		{ { { "b", "h.x", "/", "" }, { "a", "i.y", "/", "" } }, "'*.x'", "", "" },
+		{ { { "a", "h", "/", "" }, { "guest", "h", "/b", "" } }, "'h'", "", "h/b/ " },
+		{ { { "a", "h", "/", ONLY("b") }, { "b", "h", "/b", "" } }, "'h'", "", "h/b/ h/ " },
+		{ { { "a", "h", "/", "" }, { "a", "i", "/", NGINX("server-alias", "k") } },
+		  "'i'",
+		  "",
+		  "i/ k/ " },
+		{ { { "a", "h", "/", REDIRECT("false") }, { "a", "h", "/b", "" } },
+		  "",
+		  "",
+		  "h/b/ " },
+		{ { { "a", "h", "/", REDIRECT("true") }, { "a", "h", "/b", "" } },
+		  "",
+		  "false",
+		  "h/ " },
+		{ { { "a", "h", "/", REDIRECT("no") }, { "a", "h", "/b", "" } },
+		  "",
+		  "no",
+		  "h/b/ h/ " },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_arena a = { 0 };
+		struct ingress_rows all = { 0 };
+		struct value second = make_object(&a, &rows[i].objects[1], 2);
+		const struct value ingress_class = proxy_world_json(
+			&a,
+			arena_printf(
+				&a,
+				"{'metadata':{'name':'tripod','annotations':{'" INGRESS_SSL_REDIRECT
+				"':'%s'}},"
+				"'spec':{'controller':'" INGRESS_CONTROLLER "'}}",
+				rows[i].of_class));
+
+		value_set(&a, value_get(&second, "spec"), "tls",
+			  proxy_world_json(
+				  &a, arena_printf(&a, "[{'hosts':[%s]}]", rows[i].tls_hosts)));
+		put_object(&all, &a, &rows[i].objects[0], 1);
+		ingress_rows_put(&all, &second);
+		ingress_rows_put_class(&all, &ingress_class);
+		CHECK_STR(list_redirects(&all, &a), rows[i].want);
+		ingress_rows_deinit(&all);
+	}
+}
