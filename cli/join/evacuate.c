@@ -17,16 +17,13 @@ static struct err *list_remaining(const struct request_target *to, const char *n
 				  struct arena *a, struct remaining *ret)
 {
 	struct value list = value_null();
-	struct err *e =
+
+	TRY(err_wrap(
 		request_api(to, "GET",
 			    arena_printf(a, "/apis/tripod.io/v1/replicatedvolumes?labelSelector=%s",
 					 replicated_selector(a, node)),
-			    NULL, a, &list);
-
-	/* Masters of an earlier release have neither the kind nor the role. */
-	if (e != NULL && e->code != ERR_NOT_FOUND && e->code != ERR_FORBIDDEN)
-		return e;
-	err_free(e);
+			    NULL, a, &list),
+		"cannot tell which volumes have a copy on this node"));
 	json_numbers(&list);
 	VALUE_FOR(item, value_get(&list, "items")) {
 		const struct replicated_record r = replicated_read(a, item);
@@ -72,7 +69,9 @@ struct err *evacuate_node(const struct request_target *to, const struct drain_op
 			return err_new(
 				ERR_TIMEOUT,
 				"%zu volumes still need their copy on node %s, such as that of the "
-				"claim %s (%s): see 'tripod volumes'. To stay, uncordon the node "
+				"claim %s (%s): see 'tripod volumes'. To accept fewer copies, run "
+				"'tripod reset' here, "
+				"and then 'tripod machines remove'. To stay, uncordon the node "
 				"and remove its annotation " REPLICATED_EVACUATE_NOTE,
 				left.count, options->node, left.example.claim,
 				left.example.message[0] != '\0' ? left.example.message
