@@ -10,6 +10,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/replicated.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/settings/encryption.h"
 #include "base/os/system_clock.h"
@@ -208,6 +209,23 @@ static struct err *abandon_if_unfilled(struct reviewer *r, const char *key)
 	return write_object(r, key, "tripod.io/v1", "ReplicatedVolume", &volume);
 }
 
+/* A copy that the record calls stale may have become the only current one since. */
+static struct err *doubt_copies(struct reviewer *r, const char *key)
+{
+	struct value volume = value_null();
+	struct replicated_record record;
+	scoped_arena a = { 0 };
+
+	TRY(read_object(r, &a, key, &volume));
+	json_numbers(&volume);
+	record = replicated_read(&a, &volume);
+	if (record.count == 0)
+		return NULL;
+	replicated_mark_restored(&record, system_wall_s());
+	value_set(&a, &volume, "status", replicated_status(&a, &record));
+	return write_object(r, key, "tripod.io/v1", "ReplicatedVolume", &volume);
+}
+
 /* Before any node sees the claim, so that none starts its pods on a blank disk. [fields: unchecked] */
 static struct err *label_saved_claim(struct reviewer *r, const char *repository)
 {
@@ -255,8 +273,10 @@ static struct err *review_volumes(struct reviewer *r)
 		TRY(hold_kept_volume(r, value_cstr(r->a, key)));
 	for (size_t i = 0; i < value_count(&r->volumes); i++)
 		TRY(retain_if_released(r, value_cstr(r->a, value_at(&r->volumes, i))));
-	VALUE_FOR(key, &r->replicated)
+	VALUE_FOR(key, &r->replicated) {
 		TRY(abandon_if_unfilled(r, value_cstr(r->a, key)));
+		TRY(doubt_copies(r, value_cstr(r->a, key)));
+	}
 	VALUE_FOR(key, &r->repositories)
 		TRY(label_saved_claim(r, value_cstr(r->a, key)));
 	r->options->unverified = value_count(&r->labeled);
@@ -267,9 +287,9 @@ static struct err *review_volumes(struct reviewer *r)
 	progress("volumes that were created after that time keep their storage, but have no "
 		 "object: create a PersistentVolume for each that you need");
 	if (value_count(&r->replicated) > 0)
-		progress("warning: replicated volumes overwrite the copies that were not current "
-			 "at that time, even newer ones. Start all nodes first, and see "
-			 "docs/repair/restore.md#after-a-restore");
+		progress("warning: replicated volumes wait for all nodes that have a copy, to find "
+			 "the "
+			 "newest one. Start those nodes, and delete the Nodes of lost machines");
 	return NULL;
 }
 

@@ -107,7 +107,7 @@ static void print_rows(struct call *call, struct value rows)
 	}
 }
 
-/* By name, and new clones also by the uid of their claim. Older masters lack the kind. */
+/* By name, and new clones also by the uid of their claim. */
 static struct err *index_records(const struct claim_call *c, struct map *ret)
 {
 	struct value list;
@@ -116,7 +116,7 @@ static struct err *index_records(const struct claim_call *c, struct map *ret)
 	if (e != NULL && e->code == ERR_FORBIDDEN)
 		progress("warning: copies are not shown, since you may not list ReplicatedVolumes");
 	if (e != NULL)
-		return error_unless(error_unless(e, ERR_FORBIDDEN), ERR_NOT_FOUND);
+		return error_unless(e, ERR_FORBIDDEN);
 	json_numbers(&list);
 	VALUE_FOR(record, &list) {
 		const struct value *owner = metadata_label(record, FILL_OWNER_LABEL);

@@ -41,9 +41,8 @@ static struct err *require_no_running_pod(const struct claim_call *c)
 static struct err *print_result(const char *result)
 {
 	if (result[0] == '\0')
-		return err_new(
-			ERR_UNIMPLEMENTED,
-			"the request was dropped: upgrade the masters and the nodes of the volume");
+		return err_new(ERR_CONFLICT,
+			       "the request was withdrawn before the repair had ended");
 	if (bytes_has_prefix(BYTES_STR(result), BYTES_STR(REPAIR_FAILED)))
 		return err_new(ERR_IO, "the repair has failed: %s", result + strlen(REPAIR_FAILED));
 	printf("%s.\n", result);

@@ -49,11 +49,7 @@ static struct explanation explain_dispute(const struct replicated_record *r)
 
 static void judge_volume_limits(struct judge *j, const struct replicated_record *r)
 {
-	if (r->has_legacy_mount)
-		JUDGE(j, VolumeLimited, WARNING, r->claim,
-		      "the volume is mounted as by an earlier release, and can have no snapshots",
-		      "stop all its pods once, after the upgrade");
-	else if (r->own_connection == CONNECTION_LOOP)
+	if (r->own_connection == CONNECTION_LOOP)
 		JUDGE(j, VolumeLimited, WARNING, r->claim,
 		      "if the disk of the pod's node stalls, the pod cannot continue there",
 		      "if this lasts while all copies are current, look for 'loop device' in the "

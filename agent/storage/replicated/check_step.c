@@ -343,7 +343,7 @@ bool check_allows_join(const struct volume_turn *t, const struct volume_copy *c)
 {
 	const struct replicated_record *r = t->view->record;
 
-	if (is_suspect(t) && !r->is_suspect) /* Not stored yet, or dropped by an earlier release. */
+	if (is_suspect(t) && !r->is_suspect) /* Not stored yet. */
 		return false;
 	if (replicated_is_disputed(r) && !replicated_may_lose(r, c))
 		return false;

@@ -52,7 +52,7 @@ void layout_merge_bits(uint8_t *bitmap, const uint8_t *other);
 /* Appends the ranges of set bits from *chunk on, "0-3 7-7", as many as sysfs takes at once. */
 void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, struct buf *out);
 
-/* The data of this copy is all zeros. md overwrites the mark, also under an earlier release. */
+/* The data of this copy is all zeros. md overwrites the mark. */
 void layout_mark_empty(uint8_t *bitmap);
 bool layout_is_marked_empty(const uint8_t *bitmap);
 

@@ -27,11 +27,8 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/kernel/storage.c \
 	agent/storage/replicated/kernel/sysfs.c \
 	agent/storage/replicated/kernel/top.c \
-	agent/storage/replicated/kernel/way_back_adapter.c \
 	agent/storage/replicated/layout.c \
 	agent/storage/replicated/layout.h \
-	agent/storage/replicated/master_adapter.c \
-	agent/storage/replicated/master_adapter.h \
 	agent/storage/replicated/process.c \
 	agent/storage/replicated/replicated.c \
 	agent/storage/replicated/replicated.h \

@@ -187,6 +187,17 @@ static void answer_map_request(const struct volume_turn *t, const struct volume_
 						       .map_request = request });
 }
 
+static void report_stamp(const struct volume_turn *t, const struct volume_copy *stored,
+			 struct volume_copy *c)
+{
+	if (!t->view->record->is_restored || stored->stamp != 0)
+		t->memory->stamp = 0;
+	else if (t->memory->stamp != 0)
+		c->stamp = t->memory->stamp;
+	else if (stored->bytes > 0)
+		turn_start_job(t, (struct volume_job){ JOB_STAMP, .number = stored->number });
+}
+
 static void holder_step(const struct volume_turn *t)
 {
 	const struct volume_copy *stored = replicated_copy_on(t->view->record, t->view->node);
@@ -195,6 +206,7 @@ static void holder_step(const struct volume_turn *t)
 	answer_map_request(t, stored, c);
 	if (stored != NULL && stored->state != COPY_REMOVED) {
 		hold_copy(t, stored, c);
+		report_stamp(t, stored, c);
 		if (stored->state == COPY_CURRENT && !t->view->record->is_suspect &&
 		    delete_data(t, stored->predecessor))
 			c->predecessor = 0;
@@ -275,6 +287,8 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		/* The data may have disappeared. */
 		if (job->type == JOB_EXPORT || (job->type == JOB_CONNECT && job->address.len == 0))
 			m->prepared_bytes = 0;
+	} else if (job->type == JOB_STAMP) {
+		m->stamp = result->bytes;
 	} else if (job->type == JOB_DELETE) {
 		m->deleted_number = job->number;
 	} else if (job->type == JOB_REPAIR) {

@@ -34,7 +34,6 @@ struct gate_facts {
 	int64_t pending[DIRECTIONS], completed[DIRECTIONS]; /* Requests. */
 	bool is_connected; /* The copy's machine answers, whatever its disk does. */
 	bool is_loop;      /* By nvme-loop or a loop device, whose requests cannot be aborted. */
-	bool stays_loop;   /* The release that has connected it may still return. */
 	int64_t slot;      /* Of a member in sync. */
 };
 
@@ -57,9 +56,8 @@ struct volume_facts {
 	bool awaits_scan; /* The array copies only as far as JOB_SCAN has read. */
 	int64_t scanned_ahead_bytes;
 	bool is_top_outdated; /* JOB_UPDATE_TOP has something to do. */
-	bool has_top;
-	bool is_mounted; /* As a file system. */
-	int64_t errors;  /* That a mounted ext4 has recorded. */
+	bool is_mounted;      /* As a file system. */
+	int64_t errors;       /* That a mounted ext4 has recorded. */
 	size_t gate_count;
 	struct gate_facts gates[REPLICATED_COPIES_MAX];
 };
@@ -90,6 +88,7 @@ enum job_type {
 	/* LANE_STORAGE */
 	JOB_MEASURE, /* Finds the free bytes of a volume group. */
 	JOB_PREPARE, /* Creates or finds the copy `number`, and grows it to `bytes`. */
+	JOB_STAMP,   /* Reads the stamp of the copy `number`. */
 	JOB_DELETE,
 	/* LANE_EXPORT */
 	JOB_EXPORT, /* Ends all exports, then exports the copy for `session` unless that is 0. */
@@ -157,6 +156,7 @@ struct job_result {
 	/*
 	 * Also after an error. JOB_PREPARE: the size, 0 or COPY_BYTES_LOST. JOB_SCAN: the end of an
 	 * unreadable block, or 0. JOB_FILL: the Unix time of the snapshot. JOB_CHECK: the verdict.
+	 * JOB_STAMP: as in the record.
 	 * JOB_STAGE, JOB_UNMOUNT and JOB_PROBE: VERDICT_DAMAGED if the file system seems damaged.
 	 */
 	int64_t bytes;
@@ -200,6 +200,7 @@ struct check_memory {
 struct volume_memory {
 	int64_t prepared_number, prepared_bytes, deleted_number;
 	uint64_t prepared_ms;
+	int64_t stamp;        /* Of a JOB_STAMP, until a record has it; 0 = none. */
 	uint64_t shutdown_ms; /* Since when the machine shuts down; 0 = not. */
 	int64_t taken_epoch;  /* This agent has asked for it, and not stopped its array since. */
 	enum { WRITER_WORKING, WRITER_COMPARING, WRITER_STOPPING } writer;

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "replicated"
-#include "agent/storage/replicated/master_adapter.h"
 #include "agent/storage/replicated/replicated_impl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -64,7 +63,7 @@ static struct err *set_record(struct replicated_volume *v, const struct client_a
 	scoped_arena a = { 0 };
 	struct arena old = v->arena;
 
-	if (!replicated_record_is_gone(answer->err, v->name))
+	if (answer->err == NULL || answer->err->code != ERR_NOT_FOUND)
 		TRY(client_answer_read(&a, answer, &object));
 	next = replicated_read(&a, &object);
 	log_changes(v, &next);

@@ -183,7 +183,8 @@ static bool has_epoch(const struct volume_view *v, const struct volume_memory *m
 
 static bool is_wanted(const struct volume_view *v)
 {
-	return strcmp(v->record->wanted_writer, v->node) == 0 && !v->is_shutting_down;
+	return strcmp(v->record->wanted_writer, v->node) == 0 && !v->is_shutting_down &&
+	       !v->record->is_restored;
 }
 
 /* A copy that has failed may have lost its cache, so the mounted file system cannot use it again. */
@@ -260,12 +261,12 @@ static bool has_staying_source(const struct volume_turn *t)
 	return false;
 }
 
-/* An earlier release has connected it. It rejoins by TCP, as after a fault. */
+/* An earlier agent has fallen back to a loop device. The copy rejoins by TCP, as after a fault. */
 static bool is_to_be_reconnected(const struct volume_turn *t, const struct gate_facts *g)
 {
 	const struct volume_view *v = t->view;
 
-	if (g == NULL || !g->is_loop || g->stays_loop || g->session == t->memory->own_session ||
+	if (g == NULL || !g->is_loop || g->session == t->memory->own_session ||
 	    v->facts->array != ARRAY_IDLE || v->record->count < 2 ||
 	    replicated_is_disputed(v->record) || v->facts->errors > 0)
 		return false;
@@ -402,10 +403,7 @@ static void request_map(const struct volume_turn *t)
 	}
 }
 
-/*
- * An agent of an earlier release never answers. The wait ends long before a whole copy would be done,
- * and before the controller gives the copy up.
- */
+/* The wait ends long before a whole copy would be done, and before the controller gives the copy up. */
 static bool awaits_map(const struct volume_turn *t, const struct volume_copy *c)
 {
 	const struct replicated_record *r = t->view->record;
@@ -725,15 +723,11 @@ static void fill_from_source(const struct volume_turn *t)
 		turn_start_job(t, job);
 }
 
-/* Without `content` an earlier release drops these fields, and each step would write them again. */
 static void report_limits(const struct volume_turn *t)
 {
 	struct replicated_record *next = &t->effects->record;
 	const struct volume_facts *f = t->view->facts;
 
-	if (next->content[0] == '\0')
-		return;
-	next->has_legacy_mount = f->is_mounted && !f->has_top;
 	next->own_connection = CONNECTION_USUAL;
 	for (const struct gate_facts *g = f->gates; g < f->gates + f->gate_count; g++) {
 		const bool hangs = !is_recorded(t->view, g) && has_waited(t, g, STALL_MS);

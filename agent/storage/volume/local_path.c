@@ -33,7 +33,7 @@
 #define MEASURE_SHARE 20 /* Measuring takes at most this part of the time. */
 #define RECORD_MAX    32
 #define LIST_MAX      1000
-#define RECORD_KEPT   "kept" /* An earlier release reads it as the size 0. */
+#define RECORD_KEPT   "kept" /* read_record takes it for the size 0. */
 
 struct measurement {
 	struct arena arena;

@@ -29,7 +29,7 @@
 #define FENCING_FENCED      "Fenced"
 #define FENCING_UNAVAILABLE "FencingUnavailable"
 
-/* Masters of earlier versions accept any value. An unknown one must not run unprotected. */
+/* A stored pod may have any value. An unknown one must not run unprotected. */
 static inline bool fencing_is_requested(const struct value *pod)
 {
 	const struct value *v = metadata_annotation(pod, FENCING_ANNOTATION);

@@ -8,7 +8,7 @@
 
 /* The uid of its VolumeSnapshot, or that of its claim until the claim is bound. */
 #define FILL_OWNER_LABEL "tripod.io/made-for"
-/* Repeats spec.source, which masters of earlier releases drop, and is removed together with it. */
+/* Repeats spec.source, so that a source finds its targets, and is removed together with it. */
 #define FILL_SOURCE_LABEL "tripod.io/fill-source"
 /* "ext4", "xfs" or FILL_CONTENT_BLOCK. */
 #define FILL_CONTENT_NOTE  "tripod.io/content"

@@ -66,6 +66,7 @@ static struct volume_copy read_copy(struct arena *a, const struct value *v)
 		.needs_rewrite = value_true(value_get(v, "rewrite")),
 		.is_empty = value_true(value_get(v, "empty")),
 		.map_answer = value_integer(value_get(v, "mapAnswer")),
+		.stamp = value_integer(value_get(v, "stamp")),
 		.address = value_get_cstr(a, v, "address"),
 		.problem = value_get_cstr(a, v, "problem"),
 		.served_session = value_integer(value_get(v, "servedSession")),
@@ -104,7 +105,7 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.is_blank = value_true(value_get(status, "blank")),
 		.is_comparing = value_true(value_get(status, "comparing")),
 		.is_suspect = value_true(value_get(status, "suspect")),
-		.has_legacy_mount = value_true(value_get(status, "legacyMount")),
+		.is_restored = value_true(value_get(status, "restored")),
 		.own_connection =
 			read_enum(value_get(status, "ownConnection"), replicated_connections),
 		.compared_s = read_time(value_get(status, "comparedTime")),
@@ -147,6 +148,7 @@ static struct value write_copy(struct arena *a, const struct volume_copy *c)
 	value_set(a, &v, "rewrite", value_bool(c->needs_rewrite));
 	value_set(a, &v, "empty", value_bool(c->is_empty));
 	value_set(a, &v, "mapAnswer", value_int(c->map_answer));
+	value_set(a, &v, "stamp", value_int(c->stamp));
 	value_set_str(a, &v, "address", c->address);
 	value_set_str(a, &v, "problem", c->problem);
 	value_set(a, &v, "servedSession", value_int(c->served_session));
@@ -178,7 +180,7 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set(a, &v, "blank", value_bool(r->is_blank));
 	value_set(a, &v, "comparing", value_bool(r->is_comparing));
 	value_set(a, &v, "suspect", value_bool(r->is_suspect));
-	value_set(a, &v, "legacyMount", value_bool(r->has_legacy_mount));
+	value_set(a, &v, "restored", value_bool(r->is_restored));
 	value_set_str(a, &v, "ownConnection", replicated_connections[r->own_connection]);
 	value_set(a, &v, "comparedTime", write_time(a, r->compared_s));
 	value_set(a, &v, "differingBytes", value_int(r->differing_bytes));
@@ -212,7 +214,7 @@ static bool same_by_controller(const struct replicated_record *x, const struct r
 	return is_same(x->phase, y->phase) && is_same(x->message, y->message) &&
 	       is_same(x->claim, y->claim) && is_same(x->wanted_writer, y->wanted_writer) &&
 	       is_same(x->avoided_node, y->avoided_node) && is_same(x->repair, y->repair) &&
-	       is_same(x->content, y->content);
+	       is_same(x->content, y->content) && x->is_restored == y->is_restored;
 }
 
 static bool same_by_writer(const struct replicated_record *x, const struct replicated_record *y)
@@ -232,7 +234,6 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 	       x->map_request == y->map_request && x->filled_s == y->filled_s &&
 	       x->is_comparing == y->is_comparing && x->compared_s == y->compared_s &&
 	       x->differing_bytes == y->differing_bytes && x->is_suspect == y->is_suspect &&
-	       x->has_legacy_mount == y->has_legacy_mount &&
 	       x->own_connection == y->own_connection &&
 	       is_same(x->repair_result, y->repair_result);
 }
@@ -245,7 +246,8 @@ static bool same_by_holders(const struct replicated_record *x, const struct repl
 
 		if ((!is_same(c->address, d->address) || !is_same(c->problem, d->problem) ||
 		     c->served_session != d->served_session || c->port != d->port ||
-		     c->bytes != d->bytes || c->map_answer != d->map_answer) &&
+		     c->bytes != d->bytes || c->map_answer != d->map_answer ||
+		     c->stamp != d->stamp) &&
 		    !is_same(c->node, except))
 			return false;
 	}
@@ -267,60 +269,28 @@ static bool counts_in_steps(const struct replicated_record *old,
 	return next->counter <= old->counter + 1 + REPLICATED_COPIES_MAX;
 }
 
-/* Any node may clear these, since an agent of an earlier release does so with each write. */
-static void drop_newer_fields(struct replicated_record *was, const struct replicated_record *next)
-{
-	was->is_blank &= next->is_blank;
-	if (next->content[0] == '\0') {
-		was->content = "";
-		was->is_suspect &= next->is_suspect;
-		was->has_legacy_mount &= next->has_legacy_mount;
-		if (next->own_connection == CONNECTION_USUAL)
-			was->own_connection = CONNECTION_USUAL;
-	}
-	if (next->map_request == 0)
-		was->map_request = 0;
-	if (next->filled_s == 0)
-		was->filled_s = 0;
-	if (next->avoided_node[0] == '\0')
-		was->avoided_node = "";
-	if (next->repair[0] == '\0')
-		was->repair = "";
-	if (next->repair_result[0] == '\0')
-		was->repair_result = "";
-	for (size_t i = 0; i < min(was->count, next->count); i++) {
-		const struct volume_copy *d = &next->copies[i];
-		struct volume_copy *c = &was->copies[i];
-
-		c->is_empty &= d->is_empty;
-		if (next->content[0] == '\0' && d->verdict == VERDICT_NONE)
-			c->verdict = VERDICT_NONE;
-		if (d->map_answer == 0)
-			c->map_answer = 0;
-		if (d->predecessor == 0)
-			c->predecessor = 0;
-		if (d->errors == 0 && d->stalls == 0 && d->stale_s == 0 && !d->needs_rewrite) {
-			c->errors = c->stalls = c->stale_s = 0;
-			c->needs_rewrite = false;
-		}
-	}
-}
-
 bool replicated_node_may_change(const struct replicated_record *old,
 				const struct replicated_record *next, const char *node)
 {
 	struct replicated_record was = *old;
 	struct volume_copy *own = replicated_copy_on(&was, node);
+	const struct volume_copy *next_own = replicated_copy_on(next, node);
+	const bool is_writer =
+		is_same(was.writer[0] != '\0' ? was.writer : was.wanted_writer, node);
 
 	if (next->is_blank && !was.is_blank && was.epoch != 0)
 		return false;
+	/* A node clears these fields of the controller when it has done what they ask for. */
+	if (own != NULL && next_own != NULL && next_own->predecessor == 0)
+		own->predecessor = 0;
+	if (is_writer && next->repair[0] == '\0')
+		was.repair = "";
 	if (own != NULL && own->state == COPY_REMOVED && next->count < was.count)
 		replicated_erase_copy(&was, own);
-	drop_newer_fields(&was, next);
 	if (!same_by_controller(&was, next) || !same_by_holders(&was, next, node) ||
 	    !counts_in_steps(&was, next))
 		return false;
-	if (is_same(was.writer[0] != '\0' ? was.writer : was.wanted_writer, node))
+	if (is_writer)
 		return next->writer[0] == '\0' || is_same(next->writer, node);
 	return own != NULL && same_by_writer(&was, next);
 }
@@ -363,7 +333,7 @@ bool replicated_may_lose(const struct replicated_record *r, const struct volume_
 {
 	/* A copy that has begun to catch up is no longer one side of a difference. */
 	const bool is_whole = c->state == COPY_CURRENT || c->stale_s != 0;
-	struct loss loss = { LOSS_OF_DATA, LOSS_INFERRED,
+	struct loss loss = { LOSS_OF_DATA, LOSS_INFERRED, .is_held = r->is_restored,
 			     .is_disputed = r->is_suspect || (r->differing_bytes > 0 && is_whole) };
 
 	if (r->epoch == 0 || replicated_is_unwritten(c))
@@ -420,10 +390,11 @@ bool replicated_salvage(struct replicated_record *r, const char *node, int64_t n
 	r->counter = max(r->counter, number) + 1;
 	r->epoch = r->counter;
 	r->writer = r->writer_address = r->writer_problem = r->repair = "";
-	r->is_blank = r->is_suspect = false;
+	r->is_blank = r->is_suspect = r->is_restored = false;
 	r->differing_bytes = 0;
 	COPIES_FOR(c, r) {
 		c->session = ++r->counter;
+		c->stamp = 0;
 		if (c->state == COPY_REMOVED)
 			continue;
 		if (c->state == COPY_CURRENT)
@@ -440,6 +411,15 @@ bool replicated_salvage(struct replicated_record *r, const char *node, int64_t n
 					.port = chosen->port,
 					.bytes = chosen->bytes };
 	return true;
+}
+
+void replicated_mark_restored(struct replicated_record *r, int64_t now_s)
+{
+	r->is_restored = true;
+	/* New copies must not get the numbers of files that were made after the restored time. */
+	r->counter = max(r->counter, now_s);
+	COPIES_FOR(c, r)
+		c->stamp = 0;
 }
 
 const char *replicated_selector(struct arena *a, const char *node)

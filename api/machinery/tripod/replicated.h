@@ -19,8 +19,9 @@
 /* Of a PersistentVolume, for the scheduler: the nodes with a current copy, separated by commas. */
 #define REPLICATED_NODES_NOTE "tripod.io/current-copies"
 /* Requests of an administrator on a ReplicatedVolume, which the controller removes. */
-#define REPLICATED_COMPARE_NOTE "tripod.io/compare"
-#define REPLICATED_REPLACE_NOTE "tripod.io/replace-copy"
+#define REPLICATED_COMPARE_NOTE   "tripod.io/compare"
+#define REPLICATED_REPLACE_NOTE   "tripod.io/replace-copy"
+#define REPLICATED_OVERWRITE_NOTE "tripod.io/overwrite-copy"
 /* A ReplicatedVolume has such a label for each node that it names, so that agents can select it. */
 #define REPLICATED_SELECTOR_PREFIX "nodes.replicated.tripod.io/"
 
@@ -32,6 +33,7 @@
 #define REPLICATED_PORTS       256 /* One for each copy on a node. */
 #define REPLICATED_PROBLEM_MAX 400
 #define COPY_BYTES_LOST        (-1)
+#define COPY_STAMP_WAIVED      (-1)
 #define COPY_ERRORS_MAX        2 /* The second one shows that rewriting has not helped. */
 #define COPY_STALLS_MAX        3
 #define COPY_FAULTS_COUNTED    1000
@@ -64,6 +66,7 @@ struct volume_copy {
 	/* By the holder. */
 	const char *address, *problem;
 	int64_t served_session, port, bytes, map_answer;
+	int64_t stamp; /* The number of its stamp plus one; 0 = not reported. The controller resets it. */
 };
 
 struct replicated_record {
@@ -74,7 +77,8 @@ struct replicated_record {
 	const char *repair, *repair_result; /* An administrator asks, and the writer answers. */
 	const char *wanted_writer, *writer, *writer_address, *writer_problem;
 	int64_t epoch, counter, map_request, filled_s;
-	bool is_blank, is_comparing, is_suspect, has_legacy_mount;
+	bool is_blank, is_comparing, is_suspect;
+	bool is_restored; /* The states of the copies may be outdated. The controller resets it. */
 	enum own_connection own_connection;
 	int64_t compared_s, differing_bytes;
 	size_t count;
@@ -111,7 +115,6 @@ static inline bool replicated_is_present(const struct volume_copy *c)
 	return !c->is_away && c->bytes > 0 && c->state != COPY_REMOVED;
 }
 
-/* False also while a master or an agent of an earlier release has dropped the field. */
 static inline bool replicated_has_file_system(const struct replicated_record *r)
 {
 	return !r->is_blank && r->source[0] == '\0' &&
@@ -151,6 +154,8 @@ int64_t replicated_joining_bytes(const struct replicated_record *r);
  */
 bool replicated_salvage(struct replicated_record *r, const char *node, int64_t number,
 			int64_t now_s);
+/* For the record of a store that has gone back in time. */
+void replicated_mark_restored(struct replicated_record *r, int64_t now_s);
 /* Whether the protocol lets this node make the change. */
 bool replicated_node_may_change(const struct replicated_record *old,
 				const struct replicated_record *next, const char *node);

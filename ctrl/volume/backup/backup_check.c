@@ -140,11 +140,9 @@ void backup_check_poll(struct backup_repository *r)
 	backup_repository_save(r);
 }
 
-/* An older agent says nothing about damage, and has not repaired it. */
 void backup_check_note_backup(struct backup_repository *r, const struct value *outcome)
 {
 	if (value_get(&r->state, "check") == NULL)
 		set_number(r, "timeMs", r->rc->now_ms);
-	if (value_get(outcome, "damage") != NULL)
-		note_damage(r, outcome);
+	note_damage(r, outcome);
 }

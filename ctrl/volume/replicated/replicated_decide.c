@@ -7,7 +7,8 @@
  *     -> (its holder deletes the data and the entry)
  *
  * If no other node can take the successor, it takes over the entry of the stale copy. If that node
- * lacks the disk space for both, the stale copy is rewritten.
+ * lacks the disk space for both, the stale copy stays until there is space, or until it is known to
+ * be damaged or an administrator lets it be rewritten.
  * A volume without a pod gets a writer only while there is something to copy or compare.
  * One that awaits the data of another volume gets the writer of that volume.
  */
@@ -100,20 +101,28 @@ static int64_t replacement_time(const struct replicated_record *r, const struct 
 	return c->unhealthy_s + (has_no_data(c) || r->epoch == 0 ? FAILING_S : r->replace_after_s);
 }
 
+/* An evacuation waits for a successor, except for a volume that gets none or has no data. */
+static bool is_given_up_by(const struct replicated_record *r, const struct replicated_node *n,
+			   const struct replicated_situation *s)
+{
+	return n->is_evacuating && (s->is_kept || r->epoch == 0);
+}
+
 /* The copy goes even if no other node can take one. */
 static bool must_go(const struct replicated_record *r, const struct volume_copy *c,
 		    const struct replicated_situation *s)
 {
 	const struct replicated_node *n = find_node(s, c->node);
 
-	return n == NULL || n->is_evacuating || c->is_retiring ||
+	return n == NULL || is_given_up_by(r, n, s) || c->is_retiring ||
 	       (has_no_data(c) && s->now_s >= replacement_time(r, c));
 }
 
 static bool is_wanted(const struct replicated_record *r, const struct volume_copy *c,
 		      const struct replicated_situation *s)
 {
-	if (c->state == COPY_REMOVED || must_go(r, c, s) || replicated_keeps_failing(c))
+	if (c->state == COPY_REMOVED || must_go(r, c, s) || replicated_keeps_failing(c) ||
+	    find_node(s, c->node)->is_evacuating)
 		return false;
 	return s->now_s < replacement_time(r, c) ||
 	       (s->lacks_room_to_grow && c->state != COPY_STALE && fails_to_grow(r, c));
@@ -340,12 +349,26 @@ static void renew_copy(struct replicated_record *r, struct volume_copy *c)
 				   .port = c->port };
 }
 
-/* No disk has space for a successor. Each block stays until its replacement has been read. */
+static bool lacks_place_for_successor(const struct replicated_record *r,
+				      const struct volume_copy *c,
+				      const struct replicated_situation *s)
+{
+	return c->is_retiring && c->state != COPY_CURRENT && replicated_is_present(c) &&
+	       count_copies(r, s).sources > 0 && c->unhealthy_s != 0 &&
+	       s->now_s >= c->unhealthy_s + AWAIT_ROOM_S;
+}
+
+/*
+ * No disk has space for a successor. Each block stays until its replacement has been read, but from
+ * the first one on the copy is of no use if the source fails.
+ */
 static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
 			  const struct replicated_situation *s)
 {
-	if (!c->is_retiring || !replicated_is_present(c) || count_copies(r, s).sources == 0 ||
-	    c->unhealthy_s == 0 || s->now_s < c->unhealthy_s + AWAIT_ROOM_S)
+	const bool is_requested = strcmp(c->node, s->overwritten ?: "") == 0;
+
+	if (!lacks_place_for_successor(r, c, s) ||
+	    !(is_requested || replicated_is_unwritten(c) || c->verdict == VERDICT_DAMAGED))
 		return;
 	c->is_retiring = false;
 	c->needs_rewrite = true;
@@ -376,6 +399,16 @@ static void follow_verdicts(struct replicated_record *r)
 		    replicated_may_lose(r, c))
 			reject_copy(r, c);
 	}
+}
+
+static bool may_end_without_successor(const struct replicated_record *r,
+				      const struct volume_copy *c,
+				      const struct replicated_situation *s)
+{
+	const struct replicated_node *n = find_node(s, c->node);
+
+	return is_given_up_by(r, n, s) || (s->is_kept && c->is_retiring) ||
+	       (n->is_evacuating && has_no_data(c) && c->predecessor == 0);
 }
 
 /*
@@ -413,7 +446,7 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 			missing--;
 		} else if (missing > 0 && can_renew(r, c, s)) {
 			renew_copy(r, c);
-		} else if (is_reserve && !node->is_evacuating && !(s->is_kept && c->is_retiring)) {
+		} else if (is_reserve && !may_end_without_successor(r, c, s)) {
 			keep_in_place(r, c, s);
 			missing--;
 		} else if (r->epoch == 0 ? s->is_new || n.sound > 0
@@ -437,6 +470,60 @@ static void forget_removed(struct replicated_record *r, const struct replicated_
 						 (c->is_away && r->count == REPLICATED_COPIES_MAX)))
 			replicated_erase_copy(r, c);
 	}
+}
+
+/* ---- after a restore of the masters ---- */
+
+static bool lacks_stamp(const struct volume_copy *c, const struct replicated_situation *s)
+{
+	return c->state != COPY_REMOVED && c->stamp == 0 && !has_no_data(c) &&
+	       find_node(s, c->node) != NULL;
+}
+
+/* NULL: no current copy is left to compare with, so any other may be older than that one was. */
+static struct volume_copy *find_newest(struct replicated_record *r)
+{
+	struct volume_copy *newest = NULL;
+
+	COPIES_FOR(c, r)
+		if (c->state == COPY_CURRENT && c->stamp > (newest != NULL ? newest->stamp : 0))
+			newest = c;
+	COPIES_FOR(c, r)
+		if (newest != NULL && c->state != COPY_REMOVED && c->stamp > newest->stamp)
+			newest = c;
+	return newest;
+}
+
+/* Only a complete member of an array gets a new stamp, and a higher one whenever another has left. */
+static void follow_stamps(struct replicated_record *r, const struct replicated_situation *s)
+{
+	struct volume_copy *waived = replicated_copy_on(r, s->replaced), *newest;
+
+	if (waived != NULL && lacks_stamp(waived, s)) {
+		waived->stamp = COPY_STAMP_WAIVED;
+		waived->is_retiring = true;
+	}
+	COPIES_FOR(c, r)
+		if (lacks_stamp(c, s))
+			return;
+	newest = find_newest(r);
+	if (newest != NULL && newest->state != COPY_CURRENT) {
+		newest->state = COPY_CURRENT;
+		newest->session = ++r->counter;
+		newest->is_retiring = newest->needs_rewrite = newest->is_empty = false;
+		newest->percent = newest->stale_s = 0;
+	}
+	if (newest != NULL && newest->stamp > 1 && r->epoch == 0)
+		r->epoch = ++r->counter; /* It has had a writer since. */
+	COPIES_FOR(c, r) {
+		if (c->state == COPY_CURRENT && c->stamp > 0 && c->stamp < newest->stamp) {
+			c->state = COPY_STALE;
+			c->session = ++r->counter;
+		}
+	}
+	COPIES_FOR(c, r)
+		c->stamp = 0;
+	r->is_restored = false;
 }
 
 /* ---- the writer ---- */
@@ -521,15 +608,17 @@ int64_t replicated_decide(struct replicated_record *r, const struct replicated_s
 	if (r->writer[0] != '\0' && !s->writer_has_pods &&
 	    (is_away(s, r->writer) || r->own_connection == CONNECTION_BLOCKED))
 		r->writer = r->writer_address = r->writer_problem = "";
-	if (r->writer[0] == '\0') {
+	if (r->writer[0] == '\0')
 		r->own_connection = CONNECTION_USUAL;
-		r->has_legacy_mount = false;
-	}
-	if (!s->is_deleted)
+	if (r->is_restored)
+		follow_stamps(r, s);
+	if (!s->is_deleted && !r->is_restored)
 		place_copies(r, s);
 	COPIES_FOR(c, r) {
 		if (s->is_deleted && r->writer[0] == '\0')
 			c->state = COPY_REMOVED;
+		if (c->is_retiring && c->unhealthy_s + AWAIT_ROOM_S > s->now_s)
+			again_s = min(again_s, c->unhealthy_s + AWAIT_ROOM_S);
 		if (replacement_time(r, c) > s->now_s)
 			again_s = min(again_s, replacement_time(r, c));
 	}
@@ -651,7 +740,7 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		r->phase = "Deleting";
 	else if (r->source[0] != '\0' || (s->is_new && r->epoch == 0 && n.sound < max(n.wanted, 2)))
 		r->phase = "Pending";
-	else if (n.sources == 0)
+	else if (n.sources == 0 || r->is_restored)
 		r->phase = "Unavailable";
 	else if (n.sources < r->wanted_copies || replicated_is_disputed(r) || has_failure(r))
 		r->phase = "Degraded";
@@ -659,9 +748,23 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		r->phase = "Healthy";
 	if (r->source[0] != '\0' && !s->is_deleted)
 		describe_fill(&text, r, s);
-	COPIES_FOR(c, r)
-		if (c->state != COPY_REMOVED || s->is_deleted)
+	COPIES_FOR(c, r) {
+		if (r->is_restored && lacks_stamp(c, s))
+			buf_printf(&text,
+				   "; the masters were restored, and node %s may have the newest "
+				   "data: start it, "
+				   "or delete its Node",
+				   c->node);
+		else if (c->state != COPY_REMOVED || s->is_deleted)
 			describe_copy(&text, c, n.sources == 0 && c->state == COPY_CURRENT);
+		if (n.wanted < r->wanted_copies && lacks_place_for_successor(r, c, s) &&
+		    choose_node(r, s) == NULL && replicated_may_lose(r, c))
+			buf_printf(
+				&text,
+				"; to overwrite it, add the annotation " REPLICATED_OVERWRITE_NOTE
+				"=%s",
+				c->node);
+	}
 	if (!can_return(r, s) && !s->is_new && !s->is_deleted)
 		buf_add_str(&text, "; no node of the cluster has a current copy: "
 				   "'tripod volumes restore --lost' restores a backup, and 'tripod "

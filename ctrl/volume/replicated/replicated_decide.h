@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The controller's part of a replicated volume: where its copies are, and which node is to write.
- * The controller never makes a copy of a used volume current or stale; only the writer does. Pure.
+ * Only the writer makes a copy of a used volume current or stale, except after a restore of the
+ * masters. Pure.
  */
 #ifndef CTRL_VOLUME_REPLICATED_REPLICATED_DECIDE_H
 #define CTRL_VOLUME_REPLICATED_REPLICATED_DECIDE_H
@@ -23,6 +24,8 @@ struct replicated_situation {
 	const char *user;      /* The node of a pod that needs the volume; "" = none. */
 	const char *preferred; /* A node that should get a copy; "" = none. */
 	const char *replaced;  /* A node whose copy an administrator distrusts; "" = none. */
+	/* A node whose replaced copy may be overwritten in place; NULL or "" = none. */
+	const char *overwritten;
 	bool writer_has_pods;
 	bool is_new;  /* It has no PersistentVolume yet. */
 	bool is_kept; /* Its claim was deleted, so it gets no new copies and no comparison. */

@@ -204,6 +204,23 @@ static void report_corrections(struct upkeep *u)
 	}
 }
 
+/* The permission lasts as long as that copy waits for a successor. */
+static void end_overwrite_request(struct upkeep *u)
+{
+	const struct volume_copy *c = replicated_copy_on(&u->record, u->situation.overwritten),
+				 *was = replicated_copy_on(&u->old, u->situation.overwritten);
+
+	if (volume_note(u->object, REPLICATED_OVERWRITE_NOTE) == NULL ||
+	    (c != NULL && c->is_retiring))
+		return;
+	if (was == NULL || (!was->is_retiring && !was->needs_rewrite))
+		plan_event(u->rc->plan, event_subject(u), EVENT_WARNING, "CopyNotReplaced",
+			   arena_printf(u->rc->arena,
+					"node \"%s\" has no copy that is being replaced",
+					u->situation.overwritten));
+	set_note(u->rc, u->row, REPLICATED_OVERWRITE_NOTE, value_null());
+}
+
 static void end_requests(struct upkeep *u)
 {
 	const struct volume_copy *c = replicated_copy_on(&u->record, u->situation.replaced);
@@ -285,6 +302,7 @@ static void read_situation(struct upkeep *u)
 	*s = (struct replicated_situation){
 		.user = "",
 		.replaced = replaced,
+		.overwritten = value_cstr(a, volume_note(u->object, REPLICATED_OVERWRITE_NOTE)),
 		.is_snapshot = fill_is_snapshot(u->row),
 		.is_kept = u->kept == KEPT_WAITING,
 		.is_new = u->volume == NULL && u->kept == KEPT_NONE && u->old.epoch == 0 &&
@@ -374,6 +392,7 @@ static void keep_volume(struct upkeep *u)
 	write_status(u);
 	report_corrections(u);
 	end_requests(u);
+	end_overwrite_request(u);
 	publish_nodes(u);
 }
 

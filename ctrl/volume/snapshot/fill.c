@@ -180,7 +180,7 @@ static const char *find_obstacle(const struct replicated_record *r,
 				 const struct replicated_record *source)
 {
 	if (r->source[0] == '\0')
-		return "its spec.source was removed, as masters of an earlier release do";
+		return "its record has no spec.source";
 	if (source == NULL)
 		return r->filled_s == 0 ? "its source is gone" : NULL;
 	if (r->filled_s == 0 && replicated_joining_bytes(source) > r->bytes)

@@ -148,7 +148,7 @@ static struct err *describe_complete(const struct capture *c, struct value *stat
 	int64_t taken_s;
 
 	TRY(fill_read_snapshot(c->rc, c->handle, &data));
-	/* A master of an earlier release drops dataTime. The data is not older than the record. */
+	/* A stored record may lack dataTime. The data is not older than the record. */
 	taken_s =
 		condition_seconds(value_path(data.object, "spec.dataTime")
 					  ?: value_path(data.object, "metadata.creationTimestamp"));

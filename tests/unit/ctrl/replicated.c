@@ -520,10 +520,12 @@ static void decide_copies(const char *copies, const char *states, const char *us
 	r.writer = user;
 	for (size_t i = 0; i < 4; i++) {
 		if (states[i] != 'x')
-			nodes[s.node_count++] =
-				(struct replicated_node){ names[i], states[i] == 'z' ? "z" : "",
-							  states[i] == 'l', states[i] == 'e',
-							  states[i] == 'f' ? GIB - 1 : GIB };
+			nodes[s.node_count++] = (struct replicated_node){
+				names[i], states[i] == 'z' ? "z" : "", states[i] == 'l',
+				states[i] == 'e', strchr("fo", states[i]) != NULL ? GIB - 1 : GIB
+			};
+		if (states[i] == 'o')
+			s.overwritten = names[i];
 		if (copies[i] != '-')
 			r.copies[r.count++] = (struct volume_copy){
 				names[i],
@@ -543,9 +545,88 @@ static void decide_copies(const char *copies, const char *states, const char *us
 		ret[c->node[0] - 'a'] = (c->is_retiring ? "SYCR" : "sycr")[c->state];
 }
 
+TEST(replicated, after_a_restore_the_copy_with_the_highest_stamp_is_current)
+{
+	/* Copies are on a, b and c. Nodes: . works, l lost, x deleted, w lost and named by replace-copy. */
+	static const struct {
+		const char *copies, *nodes;
+		int64_t stamps[3];
+		const char *want; /* NULL: it still waits. */
+	} cases[] = {
+		{ "cc", "..", { 5, 5 }, "cc" },       { "cc", "..", { 5, 6 }, "sc" },
+		{ "cs", "..", { 5, 4 }, "cs" },       { "cs", "..", { 5, 5 }, "cs" },
+		{ "cs", "..", { 5, 6 }, "sc" },       { "cy", "..", { 5, 6 }, "sc" },
+		{ "ccs", "...", { 5, 5, 9 }, "ssc" }, { "cc", ".l", { 5, 0 }, NULL },
+		{ "cs", ".l", { 5, 0 }, NULL },       { "cs", "..", { 5, 0 }, NULL },
+		{ "cs", ".x", { 5, 0 }, "c" },        { "cc", ".w", { 5, 0 }, "cc" },
+		{ "cs", "x.", { 0, 9 }, "cs" },
+	};
+	static const char *const names[] = { "a", "b", "c" };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct replicated_node nodes[3];
+		struct replicated_situation s = { nodes, 0, "a", "a", "", .now_s = 1 };
+		struct replicated_record r = replicated_read(&a, NULL);
+		char got[4] = "";
+
+		r.bytes = GIB;
+		r.wanted_copies = (int64_t)strlen(cases[i].copies);
+		r.replace_after_s = 600;
+		r.epoch = 1;
+		r.is_restored = true;
+		for (size_t k = 0; cases[i].copies[k] != '\0'; k++) {
+			const char node = cases[i].nodes[k], state[] = { cases[i].copies[k], 0 };
+
+			if (node != 'x')
+				nodes[s.node_count++] =
+					(struct replicated_node){ names[k], "", node != '.' };
+			if (node == 'w')
+				s.replaced = names[k];
+			r.copies[r.count++] = (struct volume_copy){
+				names[k],      .state = (enum copy_state)strcspn("sycr", state),
+				.address = "", .problem = "",
+				.bytes = GIB,  .stamp = cases[i].stamps[k]
+			};
+		}
+		replicated_decide(&r, &s);
+		replicated_describe(&a, &r, &s);
+		COPIES_FOR(c, &r)
+			got[c - r.copies] = "sycr"[c->state];
+		if (strcmp(got, cases[i].want ?: cases[i].copies) != 0 ||
+		    r.is_restored != (cases[i].want == NULL) ||
+		    r.is_restored != (strstr(r.message, "node b may have the newest") != NULL))
+			test_fail(__FILE__, __LINE__, "case %zu: %s, %s", i, got, r.message);
+	}
+}
+
+TEST(replicated, a_replaced_copy_without_room_is_overwritten_only_on_request)
+{
+	struct replicated_record r;
+	struct world w;
+
+	start_bound(&w);
+	put_node(&w, "b", "True", 0);
+	put_node(&w, "c", "True", 0);
+	r = read_record(&w);
+	r.copies[1].state = COPY_STALE;
+	r.copies[1].is_retiring = true;
+	write_record(&w, &r);
+	world_run(&w, 45000);
+	CHECK(strstr(read_record(&w).message, REPLICATED_OVERWRITE_NOTE "=b") != NULL);
+	CHECK(!read_record(&w).copies[1].needs_rewrite);
+	patch_record(&w,
+		     "{\"metadata\":{\"annotations\":{\"" REPLICATED_OVERWRITE_NOTE "\":\"b\"}}}");
+	CHECK(read_record(&w).copies[1].needs_rewrite);
+	CHECK(strstr(record_field(&w, "metadata"), "overwrite-copy") == NULL);
+	CHECK(strstr(world_events(&w), "CopyNotReplaced") == NULL);
+	world_deinit(&w);
+}
+
 TEST(replicated, copies_are_placed_and_given_up)
 {
-	/* Nodes: . works, l lost, x deleted, e evacuating, f full, z in another zone. */
+	/* Nodes: . works, l lost, x deleted, e evacuating, f full, z in another zone, and
+	 * o full, with the permission to overwrite its copy. */
 	static const struct {
 		const char *copies, *nodes, *user;
 		int64_t after_s;
@@ -557,16 +638,17 @@ TEST(replicated, copies_are_placed_and_given_up)
 		{ "cy--", "....", "a", 9999, "cy--" }, { "cc--", ".l..", "", 600, "ccs-" },
 		{ "cs--", "l...", "", 9999, "cs--" },  { "cs--", "x...", "", 9999, "cs--" },
 		{ "cc--", "e...", "", 0, "ccs-" },     { "ccc-", "e...", "", 0, "Ccc-" },
-		{ "cc--", "e.ff", "", 0, "Cc--" },     { "cc--", "eeff", "", 9999, "cc--" },
+		{ "cc--", "e.ff", "", 9999, "cc--" },  { "cc--", "eeff", "", 9999, "cc--" },
 		{ "cc--", "....", "d", 0, "cc-s" },    { "cc-c", "z...", "d", 0, "cC-c" },
 		{ "csy-", ".l..", "a", 9999, "csy-" }, { "csc-", ".l..", "a", 600, "crc-" },
 		{ "cS--", "....", "a", 0, "cSs-" },    { "cSy-", "...f", "a", 9999, "cSy-" },
 		{ "cSs-", "...f", "a", 9999, "cSs-" }, { "cSs-", "....", "a", 9999, "cSrs" },
-		{ "cSc-", "....", "a", 0, "cRc-" },    { "cS--", ".fff", "a", 30, "cs--" },
-		{ "cS--", ".fff", "a", 29, "cS--" },   { "cS--", "..ff", "a", 0, "cs--" },
-		{ "cS--", "l.ff", "", 0, "cS--" },     { "cSs-", "..lf", "a", 9999, "css-" },
-		{ "cSy-", "l...", "", 9999, "cSy-" },  { "cs--", "le..", "", 9999, "cs--" },
-		{ "cs--", "lx..", "", 9999, "cs--" },
+		{ "cSc-", "....", "a", 0, "cRc-" },    { "cS--", ".fff", "a", 9999, "cS--" },
+		{ "cS--", ".off", "a", 30, "cs--" },   { "cS--", ".off", "a", 29, "cS--" },
+		{ "cs--", ".eff", "a", 9999, "cs--" }, { "cS--", ".eff", "a", 9999, "cS--" },
+		{ "cS--", "..ff", "a", 0, "cs--" },    { "cS--", "l.ff", "", 0, "cS--" },
+		{ "cSs-", "..lf", "a", 9999, "css-" }, { "cSy-", "l...", "", 9999, "cSy-" },
+		{ "cs--", "le..", "", 9999, "cs--" },  { "cs--", "lx..", "", 9999, "cs--" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -601,7 +683,7 @@ TEST(replicated, without_a_spare_node_the_successor_is_made_beside_the_old_copy)
 	world_deinit(&w);
 }
 
-TEST(replicated, a_copy_is_overwritten_only_if_its_node_lacks_the_room)
+TEST(replicated, a_replaced_copy_gets_a_successor_on_its_own_node_if_that_has_room)
 {
 	static const struct {
 		const char *ready, *spec;
@@ -630,7 +712,7 @@ TEST(replicated, a_copy_is_overwritten_only_if_its_node_lacks_the_room)
 		world_run(&w, 45000);
 		r = read_record(&w);
 		CHECK_INT(r.count, 2);
-		CHECK_INT(r.copies[1].needs_rewrite, cases[i].free_gib == 0);
+		CHECK(!r.copies[1].needs_rewrite);
 		CHECK_INT(r.copies[1].predecessor != 0, cases[i].free_gib != 0);
 		world_deinit(&w);
 	}

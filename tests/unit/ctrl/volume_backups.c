@@ -714,7 +714,6 @@ TEST(volume_backups, damage_ends_only_when_a_node_has_seen_it_gone)
 		{ "1/7", DAMAGED, true, true },
 		{ "1/7", SOUND, false, false },
 		{ "2/7", DAMAGED, true, true },
-		{ "", DONE("1", ""), true, true },
 		{ "", DAMAGED, true, false },
 		{ "2/7", DAMAGED, true, false },
 		{ "3/7", DONE("", ",\"damage\":\"bad\",\"wrongPacks\":1"), true, true },

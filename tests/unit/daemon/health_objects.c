@@ -257,9 +257,9 @@ static const struct health_case workloads[] = {
 		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
 		       "copies: [{state: Current, bytes: 1, away: true}]}}]"),
 	  "warning volume s/c", "is away" },
-	{ OBJECTS("replicatedvolumes: [{" META(
-		  OLD) "status: {claim: s/c, content: ext4, phase: Healthy, legacyMount: true}}]"),
-	  "warning volume s/c", "no snapshots" },
+	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {claim: s/c, content: ext4, phase: "
+						    "Healthy, ownConnection: Loop}}]"),
+	  "warning volume s/c", "stalls" },
 };
 
 TEST(health, explains_workloads_and_volumes)

@@ -63,7 +63,8 @@ TEST(replicated_record, every_field_is_written_and_compared)
 		"'repair':'x'",
 		"'content':'x'",
 		"'suspect':true",
-		"'legacyMount':true",
+		"'restored':true",
+		"'stamp':1",
 		"'ownConnection':'Blocked'",
 		"'verdict':'Unknown'",
 		"'repairResult':'x'",
@@ -111,12 +112,14 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 		{ "'wantedWriter':'c'", "'wantedWriter':'c','writer':'c','epoch':1,'blank':true",
 		  "c" },
 		{ "'writer':'c','epoch':1", "'writer':'c','epoch':1,'blank':true", "" },
-		{ "'blank':true," COPIES("", ""), COPIES(",'bytes':1", ""), "a" },
+		{ "'blank':true," COPIES("", ""), COPIES(",'bytes':1", ""), "" },
 		{ COPIES("", ""), COPIES("", ",'predecessor':1"), "" },
-		{ COPIES("", ",'predecessor':1"), COPIES(",'bytes':1", ""), "a" },
-		{ "'avoidedNode':'b','repair':'xfs','repairResult':'x'," COPIES(
-			  "", ",'errors':1,'stalls':1,'rewrite':true"),
-		  COPIES(",'bytes':1", ""), "a" },
+		{ COPIES("", ",'predecessor':1"), COPIES("", ""), "b" },
+		{ COPIES("", ",'errors':1,'stalls':1,'rewrite':true"), COPIES("", ""), "" },
+		{ "'repair':'xfs'," COPIES("", ""), COPIES("", ""), "" },
+		{ "'writer':'c','restored':true," COPIES("", ""), "'writer':'c'," COPIES("", ""),
+		  "" },
+		{ COPIES("", ""), COPIES(",'stamp':1", ""), "a" },
 		{ "'writer':'c'," COPIES("", ""), "'writer':'c'," COPIES("", ",'errors':1"), "c" },
 		{ "'writer':'c'", "'writer':'c','repair':'xfs'", "" },
 		{ "'writer':'c','repair':'xfs'", "'writer':'c','repairResult':'x'", "c" },
@@ -124,9 +127,8 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 		{ "'writer':'c','content':'block'", "'writer':'c','content':'xfs'", "" },
 		{ "'writer':'c'," COPIES("", ""),
 		  "'writer':'c'," COPIES("", ",'verdict':'Damaged'"), "c" },
-		{ "'content':'xfs','suspect':true,'legacyMount':true,'ownConnection':'Loop'"
-		  "," COPIES("", ",'verdict':'Sound'"),
-		  COPIES(",'bytes':1", ""), "a" },
+		{ "'content':'xfs','suspect':true," COPIES("", ",'verdict':'Sound'"),
+		  COPIES("", ""), "" },
 		{ COPIES("", ",'state':'Removed'"), "'copies':[{'node':'a'}]", "b" },
 		{ COPIES("", CURRENT), "'copies':[{'node':'a'}]", "" },
 	};
@@ -280,6 +282,10 @@ TEST(replicated_storage, a_new_copy_trusts_no_file_of_its_name)
 		CHECK_INT(block[256], is_new ? 0xff : 0);
 		CHECK(!layout_is_marked_empty(block));
 	}
+	layout_write_stamp(block, (struct layout_stamp){ 41, 3 });
+	CHECK_OK(device_transfer(path, true, LAYOUT_STAMP_AT, block, sizeof(block)));
+	CHECK_OK(storage_read_stamp(&k, &bytes));
+	CHECK_INT(bytes, 42);
 }
 
 TEST(replicated_storage, a_copy_that_is_damaged_or_cannot_grow_stays_as_it_is)

@@ -404,6 +404,21 @@ static void add_members(struct model *w, struct model_machine *m, const struct v
 	w->newest_epoch = max(w->newest_epoch, m->facts.gates[0].epoch);
 }
 
+static void stamp_members(struct model *w, struct model_machine *m, const struct volume_job *job)
+{
+	struct model_disk *members[REPLICATED_COPIES_MAX];
+	int64_t highest = 0;
+	size_t count = 0;
+
+	for (size_t g = 0; g < m->facts.gate_count; g++)
+		if (session_set_has(&job->members, m->facts.gates[g].session))
+			members[count++] = reach_disk(w, m, g);
+	for (size_t i = 0; i < count; i++)
+		highest = max(highest, members[i]->stamp);
+	for (size_t i = 0; i < count; i++)
+		members[i]->stamp = highest + 1;
+}
+
 /* The jobs that read and write through the gates. */
 static bool change_array(struct model *w, struct model_machine *m, const struct volume_job *job,
 			 struct job_result *ret)
@@ -425,6 +440,7 @@ static bool change_array(struct model *w, struct model_machine *m, const struct 
 		for (size_t g = 0; g < m->facts.gate_count && w->flaw != FLAW_NO_FLUSH; g++)
 			if (session_set_has(&job->members, m->facts.gates[g].session))
 				flush_disk(reach_disk(w, m, g));
+		stamp_members(w, m, job);
 		return true;
 	}
 	remove_other_gates(m, &job->members);
@@ -517,6 +533,9 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 		if (job->origin != ORIGIN_EXISTING && m->disk.number != job->number)
 			break_paths(w, machine);
 		ret->error = prepare_copy(&m->disk, job, &ret->bytes);
+		return true;
+	case JOB_STAMP:
+		ret->bytes = m->disk.stamp + 1;
 		return true;
 	case JOB_DELETE:
 		m->disk.predecessor_has_inode = false;

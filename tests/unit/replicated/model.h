@@ -19,6 +19,7 @@ struct model_disk {
 	int64_t number, bytes; /* 0: the machine has no copy. */
 	int cached[CHUNKS], durable[CHUNKS];
 	unsigned bits;
+	int64_t stamp;
 	/* Metadata in chunk 0 that the pod never writes. A predecessor has no other data. */
 	bool has_inode, predecessor_has_inode;
 	bool is_empty; /* It has never joined an array. */
@@ -74,6 +75,7 @@ enum flaw {
 	FLAW_NO_REWRITE,
 	FLAW_NO_SCAN,
 	FLAW_NO_CHECK,
+	FLAW_NO_STAMPS,
 	FLAWS
 };
 

@@ -43,8 +43,8 @@ struct simulation {
 	int user; /* The machine of the pod; -1 = none. */
 	const char *replaced;
 	bool has_faults, has_lied;
-	bool has_given_up_inode; /* An evacuation has removed such a stale copy without a successor. */
-	int liar;                /* The only machine whose disk returns wrong data. */
+	const char *overwritten;
+	int liar; /* The only machine whose disk returns wrong data. */
 	uint64_t now_ms;
 };
 
@@ -159,7 +159,7 @@ static void run_agent(struct simulation *s, int i)
 
 	for (size_t lane = 0; lane < LANES; lane++)
 		view.is_busy[lane] = a->jobs[lane].type != JOB_NONE;
-	m->facts.is_mounted = m->facts.has_top = m->has_pod;
+	m->facts.is_mounted = m->has_pod;
 	for (size_t g = 0; g < m->facts.gate_count; g++)
 		m->facts.gates[g].slot = (int64_t)g;
 	volume_step(&view, &a->memory, &effects);
@@ -190,18 +190,13 @@ static void check_removals(struct simulation *s, const struct replicated_record 
 	COPIES_FOR(c, next) {
 		const struct volume_copy *was = replicated_copy_on(&s->store.record, c->node);
 		const bool has_data = c->bytes != 0 || c->predecessor != 0;
-		/* An evacuation may end without a successor. */
+		/* An evacuation need not wait for the successor of a copy that is lost. */
 		const bool is_excused = s->agents[c->node[0] - 'a'].is_evacuating &&
-					next->count <= s->store.record.count;
+					c->bytes == COPY_BYTES_LOST && c->predecessor == 0;
 
 		with_data += c->state != COPY_REMOVED && has_data;
 		removed += c->state == COPY_REMOVED && has_data && was != NULL &&
 			   was->state != COPY_REMOVED && !is_excused;
-		s->has_given_up_inode |=
-			is_excused && c->state == COPY_REMOVED && was != NULL &&
-			was->state == COPY_STALE &&
-			s->model.machines[c->node[0] - 'a'].disk.has_inode &&
-			(int64_t)replicated_count(next, COPY_CURRENT) < next->wanted_copies;
 	}
 	if (next->epoch > 0 && removed > 0 && with_data < next->wanted_copies)
 		s->model.violation = "a copy is deleted before its successor has data";
@@ -211,7 +206,10 @@ static void run_controller(struct simulation *s)
 {
 	struct replicated_node nodes[MACHINES];
 	struct replicated_record r = s->store.record;
-	struct replicated_situation now = { nodes, MACHINES, .replaced = s->replaced,
+	struct replicated_situation now = { nodes,
+					    MACHINES,
+					    .replaced = s->replaced,
+					    .overwritten = s->overwritten,
 					    .is_new = r.epoch == 0 &&
 						      replicated_usable_bytes(&r) == 0,
 					    .now_s = (int64_t)s->now_ms / 1000 };
@@ -384,6 +382,8 @@ static void run_tick(struct simulation *s, bool pod_writes)
 	}
 	if (r->epoch > 0 && replicated_count(r, COPY_CURRENT) == 0)
 		s->model.violation = "no copy is current";
+	if (r->is_restored) /* The record makes no promise until the stamps are compared. */
+		return;
 	COPIES_FOR(c, r)
 		for (int chunk = 0; c->state == COPY_CURRENT && chunk < CHUNKS; chunk++)
 			if (disk_of(s, c)->durable[chunk] >= 0 &&
@@ -540,7 +540,7 @@ static const char *simulate_one_disk(uint64_t seed, enum flaw flaw)
 	machine = r->copies[pick(&s, (int)r->count)].node[0] - 'a';
 	is_last_copy = fault == UNREADABLE && r->count == 2 && happens(&s, 500);
 	if (is_last_copy)
-		s.replaced = r->copies[r->copies[0].node[0] - 'a' == machine].node;
+		s.overwritten = s.replaced = r->copies[r->copies[0].node[0] - 'a' == machine].node;
 	for (int i = 0; i < MACHINES && seed % 5 < 2; i++)
 		s.agents[i].is_full =
 			fault <= UNREADABLE || replicated_copy_on(r, names[i]) == NULL;
@@ -588,6 +588,63 @@ static const char *simulate_new_copy(uint64_t seed, enum flaw flaw)
 	return await_health(&s, false);
 }
 
+static void run_ticks(struct simulation *s, int count)
+{
+	for (int tick = 0; tick < count && s->model.violation == NULL; tick++)
+		run_tick(s, true);
+}
+
+/* The pod moves away from a holder that has lost its power, and writes without that copy. */
+static int lose_holder(struct simulation *s)
+{
+	const struct replicated_record *r = &s->store.record;
+	const int i = pick(s, (int)r->count), machine = r->copies[i].node[0] - 'a';
+
+	s->user = r->copies[(size_t)(i + 1) % r->count].node[0] - 'a';
+	cut_power(s, machine);
+	run_ticks(s, 300);
+	return machine;
+}
+
+/* The store returns to a time at which other copies were current. Machines may start late. */
+static const char *simulate_restore(uint64_t seed, enum flaw flaw)
+{
+	scoped_arena a = { 0 };
+	struct replicated_record backup;
+	struct simulation s;
+
+	begin_simulation(&s, &a, seed, flaw);
+	s.store.record.replace_after_s = 600;
+	if (await_health(&s, false) != NULL)
+		return "the volume does not start";
+	for (int i = 0; i < MACHINES; i++)
+		s.agents[i].is_full = true; /* The copies stay on their machines. */
+	backup = s.store.record;
+	if (happens(&s, 500)) {
+		const int machine = lose_holder(&s);
+
+		backup = s.store.record;
+		s.agents[machine].is_stopped = false;
+		if (await_health(&s, false) != NULL)
+			return "the copy does not return";
+	}
+	if (happens(&s, 800))
+		lose_holder(&s);
+	for (int i = 0; i < MACHINES; i++) {
+		if (happens(&s, 500))
+			cut_power(&s, i);
+		abandon_call(&s.agents[i]);
+	}
+	if (flaw != FLAW_NO_STAMPS)
+		replicated_mark_restored(&backup, (int64_t)s.now_ms / 1000);
+	s.store = (struct version){ backup, s.store.revision + 1 };
+	for (int i = 0, first = pick(&s, MACHINES); i < MACHINES; i++) {
+		heal_machine(&s, (first + i) % MACHINES);
+		run_ticks(&s, pick(&s, 100));
+	}
+	return await_health(&s, false);
+}
+
 static bool has_inode_anywhere(const struct simulation *s)
 {
 	COPIES_FOR(c, &s->store.record)
@@ -628,8 +685,7 @@ static const char *simulate_bad_inode(uint64_t seed, enum flaw flaw)
 			heal_machine(&s, pick(&s, MACHINES));
 		run_tick(&s, s.has_faults);
 		if (!has_inode_anywhere(&s))
-			return s.has_given_up_inode ? NULL
-						    : "a bad copy has replaced the good ones";
+			return "a bad copy has replaced the good ones";
 		if (s.has_faults)
 			continue;
 		s.user = max(s.user, 0);
@@ -689,6 +745,11 @@ TEST(replicated_simulation, a_bad_copy_never_replaces_a_good_one)
 	run_seeds(simulate_bad_inode, SEEDS / 2);
 }
 
+TEST(replicated_simulation, synced_writes_survive_a_restore_of_the_store)
+{
+	run_seeds(simulate_restore, SEEDS / 5);
+}
+
 TEST(replicated_simulation, each_part_of_the_design_is_needed)
 {
 	for (enum flaw flaw = FLAW_NONE + 1; flaw < FLAWS; flaw++) {
@@ -698,6 +759,8 @@ TEST(replicated_simulation, each_part_of_the_design_is_needed)
 
 		if (flaw == FLAW_NO_CHECK)
 			simulate = simulate_bad_inode;
+		if (flaw == FLAW_NO_STAMPS)
+			simulate = simulate_restore;
 		while (simulate(seed, flaw) == NULL)
 			if (++seed == UINT64_C(10) * SEEDS)
 				test_fail(__FILE__, __LINE__, "flaw %d is not noticed", flaw);

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rules of a node's step whose absence the simulation does not notice. */
-#include "agent/storage/replicated/master_adapter.h"
 #include "agent/storage/replicated/step.h"
-#include "api/machinery/status.h"
 #include "tests/lib/test.h"
 
 #define SIZE REPLICATED_BYTES_MIN
@@ -638,7 +636,6 @@ TEST(replicated_step, a_volume_is_filled_once_and_mounted_only_without_a_source)
 	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
 	CHECK(!volume_request_mount(&s.memory, &s.record, JOB_STAGE));
 	s.record.source = "";
-	s.record.filled_s = 0; /* An agent of an earlier release has dropped it. */
 	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
 	CHECK(volume_request_mount(&s.memory, &s.record, JOB_STAGE));
 	arena_deinit(&s.arena);
@@ -911,9 +908,9 @@ TEST(replicated_check, a_sick_xfs_with_sound_copies_is_checked_once_for_each_mou
 	arena_deinit(&s.arena);
 }
 
-TEST(replicated_step, a_connection_of_an_earlier_release_is_renewed_while_all_copies_work)
+TEST(replicated_step, a_loop_device_of_an_earlier_agent_is_renewed_while_all_copies_work)
 {
-	enum { NOTHING, OTHER_IS_STALE, COPIES_DIFFER, MADE_BY_THIS_AGENT, ON_TRIAL, OBSTACLES };
+	enum { NOTHING, OTHER_IS_STALE, COPIES_DIFFER, MADE_BY_THIS_AGENT, OBSTACLES };
 
 	for (int obstacle = NOTHING; obstacle < OBSTACLES; obstacle++) {
 		struct scene s;
@@ -926,7 +923,6 @@ TEST(replicated_step, a_connection_of_an_earlier_release_is_renewed_while_all_co
 		s.record.differing_bytes = obstacle == COPIES_DIFFER;
 		s.memory.own_session = obstacle == MADE_BY_THIS_AGENT ? 4 : 0;
 		s.facts.gates[0].is_loop = true;
-		s.facts.gates[0].stays_loop = obstacle == ON_TRIAL;
 		next_job(&s, LANE_ARRAY);
 		CHECK_INT(s.effects.record.own_connection, CONNECTION_LOOP);
 		CHECK_INT(s.effects.record.copies[0].state,
@@ -935,13 +931,25 @@ TEST(replicated_step, a_connection_of_an_earlier_release_is_renewed_while_all_co
 	}
 }
 
-TEST(replicated, only_a_master_that_knows_the_resource_proves_a_record_gone)
+TEST(replicated_step, after_a_restore_a_node_reports_its_stamp_and_starts_no_array)
 {
-	scoped_err struct err *gone = status_not_found("tripod.io", "replicatedvolumes", "server");
-	scoped_err struct err *unknown =
-		err_new(ERR_NOT_FOUND, "the server could not find the requested resource");
+	struct scene s;
 
-	CHECK(replicated_record_is_gone(gone, "server"));
-	CHECK(!replicated_record_is_gone(unknown, "server"));
-	CHECK(!replicated_record_is_gone(NULL, "server"));
+	set_scene(&s, "");
+	s.record.wanted_writer = "a";
+	s.view.may_write = true;
+	for (int64_t stamp = 7; stamp < 9; stamp++) {
+		replicated_mark_restored(&s.record, 100);
+		if (next_job(&s, LANE_STORAGE) == JOB_PREPARE)
+			end_job(&s, LANE_STORAGE, NULL, SIZE);
+		CHECK_INT(next_job(&s, LANE_STORAGE), JOB_STAMP);
+		end_job(&s, LANE_STORAGE, NULL, stamp);
+		CHECK_INT(next_job(&s, LANE_STORAGE), JOB_NONE);
+		CHECK_INT(s.effects.record.copies[0].stamp, stamp);
+		CHECK_STR(s.effects.record.writer, "");
+		s.record.is_restored = false;
+		next_job(&s, LANE_STORAGE);
+		CHECK_STR(s.effects.record.writer, "a");
+	}
+	arena_deinit(&s.arena);
 }

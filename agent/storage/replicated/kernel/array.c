@@ -198,8 +198,6 @@ struct err *array_flush(const struct kernel_volume *k)
 	struct layout_stamp stamp;
 	struct gates members;
 
-	if (!reads_as(k, "metadata_version", METADATA)) /* An earlier release has started it. */
-		TRY(sysfs_write(md_dir(k), "metadata_version", METADATA));
 	TRY(list_wanted(k, &members));
 	TRY(read_highest_stamp(k, &members, &stamp));
 	stamp.number++;

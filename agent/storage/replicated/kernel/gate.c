@@ -84,7 +84,6 @@ void gate_observe_requests(const struct kernel_volume *k, struct gate *g)
 		return;
 	f->is_connected = fabric_is_connected(k, g->path);
 	f->is_loop = fabric_is_loop(k, g->path);
-	f->stays_loop = f->is_loop && way_back_is_open();
 }
 
 const char *gate_disk(const struct kernel_volume *k, const struct gate *g)

@@ -90,6 +90,8 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 		err_free(mounts_probe(&k, ret_bytes));
 	if (type == JOB_MEASURE)
 		return storage_measure_group(&k, ret_bytes);
+	if (type == JOB_STAMP)
+		return storage_read_stamp(&k, ret_bytes);
 	if (type == JOB_SCAN)
 		return blocks_scan(&k, ret_bytes);
 	return type == JOB_PREPARE ? storage_prepare(&k, ret_bytes) : runs[type](&k);

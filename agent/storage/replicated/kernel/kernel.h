@@ -17,12 +17,13 @@
 #include "agent/storage/replicated/layout.h"
 #include "agent/storage/replicated/step.h"
 
-#define VOLUME_NAME_MAX 63
-#define TOP_PREFIX      "tripod-volume-"
-#define SNAPSHOT_PREFIX "tripod-snapshot-"
-#define SNAPSHOT_ORIGIN "snapshot-origin"
-#define PIECE_BYTES     REPLICATED_BYTES_STEP
-#define LOOP_WARNING    "the copy on this node gets a slower loop device: "
+#define VOLUME_NAME_MAX     63
+#define TOP_PREFIX          "tripod-volume-"
+#define SNAPSHOT_PREFIX     "tripod-snapshot-"
+#define SNAPSHOT_ORIGIN     "snapshot-origin"
+#define PIECE_BYTES         REPLICATED_BYTES_STEP
+#define MOUNTED_WITHOUT_TOP "an earlier release has mounted the volume: stop its pods once"
+#define LOOP_WARNING        "the copy on this node gets a slower loop device: "
 
 /*
  * Has a directory for each node, with a file for each volume that may have devices. A job holds a lock
@@ -91,6 +92,8 @@ enum storage_kind { STORAGE_NONE, STORAGE_DIRECTORY, STORAGE_DISK, STORAGE_GROUP
 enum storage_kind storage_kind_of(const char *storage); /* Pure. */
 struct err *storage_measure_group(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
 struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
+/* As `stamp` in the record. */
+struct err *storage_read_stamp(const struct kernel_volume *k, int64_t *ret_stamp) MUST_CHECK;
 struct err *storage_delete(const struct kernel_volume *k) MUST_CHECK;
 const char *storage_path(const struct kernel_volume *k); /* Of the file or logical volume. */
 /* The file of the copy, if the NVMe target can use it without a loop device; else NULL. */
@@ -164,7 +167,7 @@ struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk)
 const char *top_name(const struct kernel_volume *k);
 struct err *top_observe(const struct kernel_volume *k, struct volume_facts *facts) MUST_CHECK;
 struct err *top_find(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
-/* Creates it first, unless an earlier release has given the array itself to pods, or may return. */
+/* Creates it first. PRECONDITION: the array itself is mounted. */
 struct err *top_need(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
 /* The caller closes *ret_fd, also after an error. */
 struct err *top_lock(const struct kernel_volume *k, int *ret_fd) MUST_CHECK;
@@ -172,10 +175,6 @@ struct err *top_lock(const struct kernel_volume *k, int *ret_fd) MUST_CHECK;
 struct err *top_update(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_update_locked(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_remove(const struct kernel_volume *k) MUST_CHECK; /* With snapshots and mounts. */
-
-/* ---- way_back_adapter.c ---- */
-bool way_back_is_open(void); /* Never waits for a gate. */
-bool way_back_lacks_top(void);
 
 /* ---- snapshot.c, besides snapshot.h ---- */
 struct block_snapshot;

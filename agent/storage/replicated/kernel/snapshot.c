@@ -62,8 +62,7 @@ static struct err *examine_volume(struct arena *a, const char *path, struct bloc
 
 	*ret = (struct block_snapshot){ find_volume_id(a, path, &st), .fd = -1 };
 	if (ret->id == NULL)
-		return err_new(ERR_PRECONDITION, "an earlier release has mounted the volume: stop "
-						 "its pods once, so that it can have snapshots");
+		return err_new(ERR_PRECONDITION, MOUNTED_WITHOUT_TOP);
 	if (!kernel_module_is_available("dm-snapshot"))
 		return err_new(ERR_UNIMPLEMENTED, "the kernel lacks the module dm-snapshot");
 	if (S_ISBLK(st.st_mode))

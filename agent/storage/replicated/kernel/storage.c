@@ -312,6 +312,15 @@ struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes)
 	return NULL;
 }
 
+struct err *storage_read_stamp(const struct kernel_volume *k, int64_t *ret_stamp)
+{
+	uint8_t block[LAYOUT_BLOCK];
+
+	TRY(device_transfer(path_of(k, ""), false, LAYOUT_STAMP_AT, block, sizeof(block)));
+	*ret_stamp = (int64_t)min(layout_read_stamp(block).number, (uint64_t)INT64_MAX - 1) + 1;
+	return NULL;
+}
+
 struct err *storage_delete(const struct kernel_volume *k)
 {
 	if (storage_kind_of(k->request->storage) == STORAGE_NONE)

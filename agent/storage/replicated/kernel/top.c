@@ -68,7 +68,6 @@ struct err *top_observe(const struct kernel_volume *k, struct volume_facts *fact
 
 	TRY(read_top(k, &s));
 	facts->is_top_outdated = needs_table(&s) || s.abandoned != NULL;
-	facts->has_top = s.device.exists;
 	file_system_observe(k->a, path_of(k, &s.device), facts);
 	return NULL;
 }
@@ -118,7 +117,7 @@ struct err *top_find(const struct kernel_volume *k, const char **ret_device)
 
 struct err *top_need(const struct kernel_volume *k, const char **ret_device)
 {
-	bool is_mounted = true;
+	bool is_mounted = false;
 	struct mapper_device d;
 	scoped_fd lock = -1;
 
@@ -126,7 +125,9 @@ struct err *top_need(const struct kernel_volume *k, const char **ret_device)
 	TRY(mapper_read(k->a, top_name(k), &d));
 	if (!d.exists)
 		TRY(mounts_exist(k, &is_mounted));
-	if (!is_mounted && !way_back_lacks_top())
+	if (is_mounted) /* Writes through that mount would bypass the new device. */
+		return err_new(ERR_PRECONDITION, MOUNTED_WITHOUT_TOP);
+	if (!d.exists)
 		TRY(mapper_create(top_name(k)));
 	TRY(top_update_locked(k));
 	return top_find(k, ret_device);
