@@ -4,8 +4,9 @@
  *
  *   any thread: queue -> this thread: write -> file is full: rename it, begin a new one
  *
- * Requests never wait. While the disk is full or slow, events beyond LIMIT_AUDIT_QUEUE_BYTES are
- * lost; so are those whose write fails. They are counted in a metric, and a log message says so.
+ * No thread waits for the disk. While that is slow, the queue fills, and new requests are refused
+ * until it has room (record.c). Events whose write fails are lost. They are counted in a metric, and
+ * a log message says so.
  */
 #include "api/server/audit/file.h"
 
@@ -198,13 +199,24 @@ static void *run_file(void *data)
 	return NULL;
 }
 
+bool audit_file_has_room(struct audit_file *f, const char *user)
+{
+	bool has_room;
+
+	if (f == NULL)
+		return true;
+	pthread_mutex_lock(&f->lock);
+	has_room = audit_queue_has_room(&f->queue, user, 0);
+	pthread_mutex_unlock(&f->lock);
+	return has_room;
+}
+
 void audit_file_add(struct audit_file *f, const char *user, struct bytes line)
 {
 	if (f == NULL)
 		return;
 	pthread_mutex_lock(&f->lock);
-	if (!audit_queue_add(&f->queue, user, line))
-		metric_add(&lost_total, 1);
+	audit_queue_append(&f->queue, user, line);
 	pthread_cond_signal(&f->ready);
 	pthread_mutex_unlock(&f->lock);
 }

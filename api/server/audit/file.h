@@ -17,7 +17,9 @@ struct err *audit_file_open(const struct audit_file_config *config,
 			    struct audit_file **ret) MUST_CHECK;
 /* Writes what is queued. NULL is fine. */
 void audit_file_close(struct audit_file *f);
-/* Queues a line. Never waits. Any thread. NULL is fine. */
+/* False: the user has its share of the queue. Any thread. NULL is fine. */
+bool audit_file_has_room(struct audit_file *f, const char *user);
+/* Queues a line, also without room. Never waits. Any thread. NULL is fine. */
 void audit_file_add(struct audit_file *f, const char *user, struct bytes line);
 /* For the broker: opens the file for appending, and creates it and its directory. */
 struct err *audit_file_create(const char *path, int *ret_fd) MUST_CHECK;

@@ -48,6 +48,16 @@ struct audit_choice audit_log_choose(struct audit_log *l, const struct user *u,
 	return choice;
 }
 
+bool audit_log_has_room(struct audit_log *l, const char *user)
+{
+	bool has_room;
+
+	pthread_rwlock_rdlock(&l->lock);
+	has_room = l->outputs == NULL || audit_file_has_room(l->outputs->file, user);
+	pthread_rwlock_unlock(&l->lock);
+	return has_room;
+}
+
 void audit_log_add(struct audit_log *l, const char *user, struct bytes event)
 {
 	pthread_rwlock_rdlock(&l->lock);

@@ -19,8 +19,10 @@ struct err *audit_log_open(const struct audit_log_config *config,
 			   struct audit_log **ret) MUST_CHECK;
 /* Writes and sends what is queued. After the API servers have closed. NULL is fine. */
 void audit_log_close(struct audit_log *l);
-/* Queues an event, as one line of JSON. Never waits: an event beyond its user's share of the queue is
- * lost and counted. Any thread. */
+/* False: the file is behind, so no further request of this user may begin. Any thread. */
+bool audit_log_has_room(struct audit_log *l, const char *user);
+/* Queues an event, as one line of JSON. Never waits. The file takes every event; for the webhook, one
+ * beyond its user's share of the queue is lost and counted. Any thread. */
 void audit_log_add(struct audit_log *l, const char *user, struct bytes event);
 
 #endif

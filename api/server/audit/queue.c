@@ -5,15 +5,24 @@
 #include "api/server/flow.h"
 #include "base/limits.h"
 
-bool audit_queue_add(struct audit_queue *q, const char *user, struct bytes event)
+bool audit_queue_has_room(const struct audit_queue *q, const char *user, size_t bytes)
 {
-	const struct flow_client client = flow_client_of_user(user != NULL ? user : "");
+	return flow_pool_has_room(&q->bytes, flow_client_of_user(user ?: ""),
+				  LIMIT_AUDIT_QUEUE_BYTES - (int64_t)bytes);
+}
 
-	if (!flow_pool_has_room(&q->bytes, client, LIMIT_AUDIT_QUEUE_BYTES - (int64_t)event.len))
-		return false;
-	flow_pool_take(&q->bytes, client, (int64_t)event.len + 1);
+void audit_queue_append(struct audit_queue *q, const char *user, struct bytes event)
+{
+	flow_pool_take(&q->bytes, flow_client_of_user(user ?: ""), (int64_t)event.len + 1);
 	buf_add(&q->lines, event.data, event.len);
 	buf_add_byte(&q->lines, '\n');
+}
+
+bool audit_queue_add(struct audit_queue *q, const char *user, struct bytes event)
+{
+	if (!audit_queue_has_room(q, user, event.len))
+		return false;
+	audit_queue_append(q, user, event);
 	return true;
 }
 

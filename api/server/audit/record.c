@@ -21,6 +21,7 @@
 #include "api/server/audit/event.h"
 #include "api/server/audit/log.h"
 #include "api/server/audit/replace.h"
+#include "api/server/flow.h"
 #include "api/server/gzip.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
@@ -44,14 +45,15 @@ struct audit_record {
 	struct body request, response;
 	size_t annotation_bytes;
 	bool authenticated;
-	bool streams; /* A watch or stream: its bodies are not recorded. */
+	bool is_turned_away; /* The log has no room. The request does nothing, and has no events. */
+	bool streams;        /* A watch or stream: its bodies are not recorded. */
 };
 
 static void send_event(struct audit_record *a, enum audit_stage stage)
 {
 	scoped_buf text = { 0 };
 
-	if ((a->choice.omitted & stage) != 0)
+	if ((a->choice.omitted & stage) != 0 || a->is_turned_away)
 		return;
 	if (a->r->impersonator.name != NULL) {
 		a->event.user = &a->r->impersonator;
@@ -262,6 +264,7 @@ void audit_request_begin(struct api_request *r, bool authenticated)
 	a->r = r;
 	a->choice = choice;
 	a->authenticated = authenticated;
+	a->is_turned_away = !audit_log_has_room(log, r->user.name);
 	a->streams = attributes_long_running(&r->at);
 	a->event = (struct audit_event){
 		.level = choice.level,
@@ -279,6 +282,13 @@ void audit_request_begin(struct api_request *r, bool authenticated)
 	r->audit = a;
 	if (authenticated)
 		send_event(a, AUDIT_RECEIVED);
+}
+
+struct err *audit_request_admit(const struct api_request *r)
+{
+	return r->audit != NULL && r->audit->is_turned_away
+		       ? flow_error("Too many audit events wait for the disk")
+		       : NULL;
 }
 
 void audit_request_authorize(struct api_request *r, bool allowed)

@@ -14,6 +14,8 @@
 
 /* After authentication, also when it has failed; before impersonation. */
 void audit_request_begin(struct api_request *r, bool authenticated);
+/* Before the request has any effect. TOO_MANY_REQUESTS: the log is behind, and would lose its events. */
+struct err *audit_request_admit(const struct api_request *r) MUST_CHECK;
 /* After authorization; the reason is in r->authorization. */
 void audit_request_authorize(struct api_request *r, bool allowed);
 /* r->body is complete. */

@@ -50,6 +50,9 @@ void join_audit(struct grpc_call *call, const struct join_outcome *outcome)
 	choice = audit_log_choose(s->config.audit, user, &at);
 	if (choice.level == AUDIT_NONE || (choice.omitted & AUDIT_COMPLETE) != 0)
 		return;
+	/* Anybody can cause refusals, so they must not fill the queue without bound. */
+	if (outcome->error != NULL && !audit_log_has_room(s->config.audit, user->name))
+		return;
 	event = (struct audit_event){
 		.level = AUDIT_METADATA,
 		.stage = AUDIT_COMPLETE,
