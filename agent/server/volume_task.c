@@ -8,6 +8,9 @@
  * The client repeats its request until the task has ended. The work is done by a process
  * (workers/volume_task/task.c), which is killed when its pod ends, when nobody asks for it any more, and
  * with the agent. The next request then starts it again.
+ *
+ * A task that has filled a volume never runs again: that would begin by emptying the volume, which
+ * another command may be giving to the claim by then. So its result stays in the pod's directory.
  */
 #include <errno.h>
 #include <signal.h>
@@ -37,8 +40,9 @@ struct volume_task {
 	struct arena arena;
 	enum { TASK_RUNNING, TASK_KILLED, TASK_ENDED } state;
 	const char *id, *pod, *ns;
-	struct value sources; /* The names of claims. */
-	struct value users;   /* The pods that used a source at the start, by uid. */
+	const char *result_file; /* NULL: the task fills no volume. */
+	struct value sources;    /* The names of claims. */
+	struct value users;      /* The pods that used a source at the start, by uid. */
 	bool has_new_user;
 	uint64_t same_users_ms; /* system_monotonic_ms of the last search without a new user. */
 	int slot;
@@ -208,6 +212,43 @@ static void revoke_consistency(struct volume_task *t)
 		value_remove(value_item(siblings, i), "consistent");
 }
 
+/* NULL for a task that fills no volume. */
+static const char *name_result_file(struct arena *a, const struct agent_server *s,
+				    const struct value *request)
+{
+	const char *pod = value_get_cstr(a, request, "pod");
+
+	if (value_empty(value_get(request, "target")) || pod[0] == '\0' ||
+	    strpbrk(pod, "./") != NULL)
+		return NULL;
+	return arena_printf(a, "%s/pods/%s/filled.json", s->config.dir, pod);
+}
+
+/* A failure is no reason to fail the task: a full disk may be why the volume is moved. */
+static void save_result(struct volume_task *t)
+{
+	struct arena *a = &t->arena;
+	struct value record = value_object();
+
+	value_set_str(a, &record, "id", t->id);
+	value_set(a, &record, "answer", t->answer);
+	err_free(file_replace(t->result_file, BYTES_STR(arena_json_text(a, &record)), 0600));
+}
+
+/* NULL: this task has not been done, or its pod has failed since. */
+static const struct value *read_result(struct agent_server *s, struct arena *a,
+				       const struct value *request)
+{
+	const char *path = name_result_file(a, s, request);
+	struct value record;
+
+	if (path == NULL || s->config.pods == NULL ||
+	    agent_pods_is_failing(s->config.pods, value_get_cstr(a, request, "pod")))
+		return NULL;
+	record = volume_document_parse(a, BYTES_STR(file_read_text(a, path, ANSWER_BYTES_MAX)));
+	return value_same_text(&record, request, "id") ? value_get(&record, "answer") : NULL;
+}
+
 static void on_ended(struct loop_process *p, const struct loop_process_end *end)
 {
 	struct volume_task *t = container_of(p, struct volume_task, process);
@@ -229,6 +270,8 @@ static void on_ended(struct loop_process *p, const struct loop_process_end *end)
 				     end->signal != 0 ? 128 + end->signal : end->exit_code));
 	if (t->has_new_user)
 		revoke_consistency(t);
+	if (t->result_file != NULL && value_is(value_get(&t->answer, "state"), "done"))
+		save_result(t);
 	t->state = TASK_ENDED;
 	release_slot(t);
 	loop_timer_start(&t->timer, RESULT_MS);
@@ -335,6 +378,7 @@ static struct value start_task(struct agent_server *s, struct arena *a, const st
 	t->id = value_get_cstr(&t->arena, request, "id");
 	t->pod = value_get_cstr(&t->arena, request, "pod");
 	t->ns = value_get_cstr(&t->arena, request, "namespace");
+	t->result_file = name_result_file(&t->arena, s, request);
 	t->sources = list_sources(&t->arena, request);
 	t->asked_ms = loop_now_ms(s->config.loop);
 	t->answer = make_answer(&t->arena, "running", "");
@@ -356,6 +400,8 @@ static struct value start_task(struct agent_server *s, struct arena *a, const st
 static struct value answer_request(struct agent_server *s, struct arena *a,
 				   const struct value *request)
 {
+	const struct value *result;
+
 	if (value_get_bytes(request, "id").len == 0)
 		return make_answer(a, "failed", "the body is not a task");
 	LIST_FOR(link, &s->volume_tasks) {
@@ -366,7 +412,8 @@ static struct value answer_request(struct agent_server *s, struct arena *a,
 			return t->answer;
 		}
 	}
-	return start_task(s, a, request);
+	result = read_result(s, a, request);
+	return result != NULL ? *result : start_task(s, a, request);
 }
 
 void server_volume_task(struct agent_server *s, struct http_exchange *x,

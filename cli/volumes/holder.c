@@ -89,7 +89,7 @@ struct err *holder_run(const struct claim_call *c, const char *name, struct valu
 				ERR_CONFLICT, "pod %s has failed: %s", name,
 				terminal_printable(
 					&a, value_cstr(&a, value_path(&pod, "status.message"))));
-		/* A node that has forgotten the task begins it again, and empties the volume. */
+		/* Only the command that has the claim may start the task, which empties the volume. */
 		if (policy != NULL)
 			TRY(users_reload_policy(&turn, policy, &stored));
 		TRY(ask_node(&turn, &pod, value_copy(&a, &task), &answer));
