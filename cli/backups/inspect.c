@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wiring: `tripod backup list` and `verify`, for a given source or for those of this master, and `status`. */
 #include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/storage/disk/remove.h"
@@ -134,12 +137,58 @@ struct err *backup_list(struct backup_call *c)
 /* ---- verify ---- */
 
 /* For a trial restore. Only this user can read it. */
-static struct err *make_scratch(struct arena *a, const char *parent, char **ret)
+struct scratch {
+	char *dir;
+	int lifeline; /* The sweeper removes the directory when this is closed. */
+	pid_t sweeper;
+};
+
+/* In a child process, which outlives a command that is interrupted or killed. */
+static _Noreturn void sweep_scratch(const char *dir, int lifeline)
 {
-	*ret = arena_printf(a, "%s/tripod-verify.XXXXXX", getenv("TMPDIR") ?: parent);
-	return mkdtemp(*ret) != NULL
-		       ? NULL
-		       : err_errno(errno, "cannot create '%s'; TMPDIR names another place", *ret);
+	sigset_t all;
+	char byte;
+
+	sigfillset(&all);
+	sigprocmask(SIG_BLOCK, &all, NULL);
+	setsid();
+	dup2(lifeline, STDIN_FILENO);
+	closefrom(STDOUT_FILENO);
+	(void)!read(STDIN_FILENO, &byte, 1);
+	err_free(disk_remove(dir));
+	_exit(0);
+}
+
+static struct err *make_scratch(struct arena *a, const char *parent, struct scratch *ret)
+{
+	struct err *e;
+	int ends[2];
+
+	ret->dir = arena_printf(a, "%s/tripod-verify.XXXXXX", getenv("TMPDIR") ?: parent);
+	if (mkdtemp(ret->dir) == NULL)
+		return err_errno(errno, "cannot create '%s'; TMPDIR names another place", ret->dir);
+	if (pipe2(ends, O_CLOEXEC) != 0) {
+		e = err_errno(errno, "cannot create a pipe");
+		rmdir(ret->dir);
+		return e;
+	}
+	ret->lifeline = ends[1];
+	ret->sweeper = fork();
+	if (ret->sweeper == 0)
+		sweep_scratch(ret->dir, ends[0]);
+	e = ret->sweeper < 0 ? err_errno(errno, "cannot start a process") : NULL;
+	close(ends[0]);
+	if (e != NULL) {
+		close(ends[1]);
+		rmdir(ret->dir);
+	}
+	return e;
+}
+
+static void remove_scratch(const struct scratch *s)
+{
+	close(s->lifeline);
+	waitpid(s->sweeper, NULL, 0);
 }
 
 static void choose_series(struct inspection *in, const char *name)
@@ -157,16 +206,16 @@ static void choose_series(struct inspection *in, const char *name)
 		err_free(e);
 }
 
-/* The files have the cluster's keys, so they stay in memory. */
 static struct err *replay_with_files(struct arena *a, struct replay *r)
 {
+	struct scratch scratch;
 	struct err *e;
-	char *dir;
 
-	TRY(make_scratch(a, "/dev/shm", &dir));
-	r->files = dir;
-	e = replay_run(r) ?: machine_check_files(dir);
-	err_free(disk_remove(dir));
+	TRY(make_scratch(a, "/dev/shm", &scratch));
+	r->files = scratch.dir;
+	r->omits_secrets = true;
+	e = replay_run(r) ?: machine_check_files(scratch.dir);
+	remove_scratch(&scratch);
 	return e;
 }
 
@@ -240,21 +289,21 @@ static struct err *verify_snapshot(struct backup_call *c)
 	scoped_vault vault = { 0 };
 	struct backup_member member = { .cluster = "verify", .name = "verify", .vault = &vault };
 	struct value json = value_list();
+	struct scratch scratch;
 	int64_t revision;
 	struct err *e;
-	char *dir;
 
 	/* Anybody can compute a checksum, so it must not pass for what the key proves. */
 	if (c->source.key_file != NULL || c->series != NULL)
 		return err_new(ERR_CORRUPT, "'%s' is not an encrypted backup", c->argument);
 	err_free(own_backups_find(&c->own, c->call, REASON));
 	vault.pki = c->own.masters.pki ?: INSTALLATION_CONFIG_DIR "/pki";
-	TRY(make_scratch(&c->source.arena, "/var/tmp", &dir));
-	member.dir = dir;
+	TRY(make_scratch(&c->source.arena, "/var/tmp", &scratch));
+	member.dir = scratch.dir;
 	member.review = restore_review_check;
 	member.review_data = &(struct restore_review){ .pki = vault.pki };
 	e = backup_restore(&member, c->argument, &revision);
-	err_free(disk_remove(dir));
+	remove_scratch(&scratch);
 	value_append(c->call->a, &json,
 		     OBJECT_OF(c->call->a, { "source", value_str(c->argument) },
 			       { "result", value_str("good") }));

@@ -90,6 +90,11 @@ static struct err *take_directory(struct player *p, const char *name)
 	return dir_make(path, 0700);
 }
 
+static bool may_be_secret(const char *path)
+{
+	return strcmp(path, "master.json") != 0 && strcmp(strrchr(path, '.') ?: "", ".crt") != 0;
+}
+
 static struct err *take_file(const struct player *p, const Tripod__Backup__File *file)
 {
 	scoped_arena a = { 0 };
@@ -103,6 +108,8 @@ static struct err *take_file(const struct player *p, const Tripod__Backup__File 
 		return NULL;
 	path = arena_printf(&a, "%s/%s/%s", p->replay->files, p->group, file->path);
 	TRY(dir_make(dirname(arena_strdup(&a, path)), 0700));
+	if (p->replay->omits_secrets && may_be_secret(file->path))
+		return file_write(path, BYTES("", 0), 0600);
 	return file_write(path, BYTES(file->content.data, file->content.len), 0600);
 }
 

@@ -17,6 +17,7 @@ struct replay {
 	const char *store;
 	/* An empty directory, which gets one for each of backup_group_names. NULL: none. */
 	const char *files;
+	bool omits_secrets; /* Of those files, all but certificates and master.json stay empty. */
 	database_row_fn *on_row; /* May be NULL. */
 	void *on_row_data;
 	/* Out: */
