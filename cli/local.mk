@@ -21,12 +21,15 @@ cli_libcli_a_SOURCES = \
 	cli/backups/old_masters.h \
 	cli/backups/own.c \
 	cli/backups/own.h \
+	cli/backups/release.c \
 	cli/backups/restore.c \
 	cli/backups/review.c \
 	cli/backups/review.h \
 	cli/backups/save.c \
 	cli/backups/source.c \
 	cli/backups/source.h \
+	cli/backups/takeover.c \
+	cli/backups/takeover.h \
 	cli/certs/ca_bundles.c \
 	cli/certs/ca_bundles.h \
 	cli/certs/certs.c \

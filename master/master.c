@@ -26,6 +26,7 @@
 #include "api/server/auth/old_certificates.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/fairness/keeper.h"
+#include "api/server/hold.h"
 #include "api/server/prefix_watch.h"
 #include "api/server/session/session_table.h"
 #include "api/server/history/object_key.h"
@@ -122,7 +123,9 @@ struct master {
 	sem_t transferred;
 	struct memory_trim memory_trim;
 	struct vip *vip;
-	struct loop_post roles_post, settled_post;
+	struct loop_post roles_post, settled_post, hold_post;
+	atomic_bool is_held, is_hold_posted;
+	bool serves_nodes;       /* Also: the controllers may act. Store's loop. */
 	enum master_stage stage; /* Store's loop. */
 	bool settings_differ;    /* The message was logged. Store's loop. */
 	sem_t closed;            /* Posted when a part has closed. */
@@ -155,9 +158,22 @@ static void check_settings(struct master *m, const struct store_status *st)
 	m->settings_differ = other != NULL;
 }
 
+static void follow_hold(struct master *m, enum hold hold)
+{
+	if (atomic_exchange(&m->is_held, hold != HOLD_NONE) != (hold != HOLD_NONE))
+		log_info("the hold of the cluster has changed", LOG_STR("hold", hold_name(hold)));
+	if (hold != HOLD_NONE || m->serves_nodes)
+		return;
+	m->serves_nodes = true;
+	session_table_admit(m->sessions);
+	if (m->control != NULL)
+		control_ready(m->control);
+}
+
 static void on_status(void *data)
 {
 	struct master *m = data;
+	const enum hold hold = m->serves_nodes ? HOLD_NONE : hold_read(m->store);
 	struct store_status st;
 
 	store_status_get(m->store, &st);
@@ -166,17 +182,16 @@ static void on_status(void *data)
 	if (st.ready)
 		daemon_wake();
 	if (m->vip != NULL)
-		vip_hold(m->vip, st.ready && st.role == STORE_LEADER);
+		vip_hold(m->vip, st.ready && st.role == STORE_LEADER && hold != HOLD_RESTORE);
 	/* A new cluster is not ready before its namespaces and roles exist. */
 	if (m->stage == MASTER_STARTING && auth_has_roles(m->auth) && m->settings.settled &&
 	    (m->bootstrap != NULL ? api_bootstrap_done(m->bootstrap) : m->config.store_only)) {
 		m->stage = MASTER_BOOTSTRAPPED;
-		session_table_admit(m->sessions);
 		if (!m->config.store_only)
 			m->fairness = fairness_keeper_new(m->store_loop, m->store);
-		if (m->control != NULL)
-			control_ready(m->control);
 	}
+	if (m->stage == MASTER_BOOTSTRAPPED || m->stage == MASTER_READY)
+		follow_hold(m, hold);
 	if (st.ready && m->stage == MASTER_BOOTSTRAPPED) {
 		m->stage = MASTER_READY;
 		host_notify_send(m->config.name, "READY=1");
@@ -188,6 +203,14 @@ static void on_status(void *data)
 static void on_roles_post(struct loop_post *post)
 {
 	on_status(container_of(post, struct master, roles_post));
+}
+
+static void on_hold_post(struct loop_post *post)
+{
+	struct master *m = container_of(post, struct master, hold_post);
+
+	m->is_hold_posted = false;
+	on_status(m);
 }
 
 static void on_settled_post(struct loop_post *post)
@@ -693,6 +716,9 @@ static void on_wake(void *data)
 	notifier_update(m->notifier, m->settings.applied);
 	if (m->settings.settled && !was_settled)
 		loop_post(m->store_loop, &m->settled_post, on_settled_post);
+	/* HOLD_KEY is below ORDERS_PREFIX. */
+	if (m->is_held && !atomic_exchange(&m->is_hold_posted, true))
+		loop_post(m->store_loop, &m->hold_post, on_hold_post);
 	master_keys_update(&m->keys);
 	master_names_update(m->store, &m->certificates);
 	master_peers_save(&m->peers);

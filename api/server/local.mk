@@ -552,6 +552,8 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/auth.c \
 	api/server/auth/auth.h \
 	api/server/auth/auth_object.c \
+	api/server/hold.c \
+	api/server/hold.h \
 	api/server/prefix_watch.c \
 	api/server/prefix_watch.h \
 	api/server/auth/authz_node_wait.c \

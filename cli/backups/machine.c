@@ -3,7 +3,7 @@
  * wiring: see machine.h.
  *
  *   backup -> temporary directories -> checks -> mark -> store -> files -> master.json
- *          -> `tripod init` -> nodes are told -> mark removed
+ *          -> `tripod init` -> with --take-over, nodes are told -> mark removed
  *
  * An error up to the checks leaves nothing. The mark has the restored time and the command. With it,
  * the next call begins again if master.json is missing; otherwise the same command continues. [fields: unchecked]
@@ -23,8 +23,7 @@
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "cli/backups/old_masters.h"
-#include "cli/backups/own.h"
-#include "cli/backups/review.h"
+#include "cli/backups/takeover.h"
 #include "cli/volumes/volumes.h"
 #include "cli/join/announce.h"
 #include "cli/join/setup.h"
@@ -126,12 +125,12 @@ static struct err *check_gone(struct restoration *r, const char *address)
 		identify_api_port(a, name_staged(r, "pki"), r->cluster.api_port);
 	const char *name = NULL;
 
-	if (!r->options->force)
+	if (r->options->takes_over)
 		err_free(identify_machine(a, port, address, &name));
 	return name == NULL ? NULL
 			    : err_new(ERR_CONFLICT,
 				      "the master '%s' of this cluster still runs at %s: stop it, "
-				      "or use --force to get a second cluster",
+				      "or rehearse without --take-over",
 				      name, address);
 }
 
@@ -260,11 +259,12 @@ static struct err *install_group(struct restoration *r, const char *group)
 static struct err *install_master(struct restoration *r, int config_dir)
 {
 	struct installation *m = &r->machine;
-	struct restore_review review = { .encrypt_secrets =
-						 value_true(value_get(&r->old, "encryptSecrets")) };
+	struct takeover takeover = { r->options->takes_over ? TAKEOVER_NOW : TAKEOVER_LATER,
+				     { .encrypt_secrets =
+					       value_true(value_get(&r->old, "encryptSecrets")) } };
 	const struct backup_member member = { installation_data(m, "master"), r->cluster.name,
-					      r->setup.name, .review = restore_review_run,
-					      .review_data = &review };
+					      r->setup.name, .review = takeover_prepare,
+					      .review_data = &takeover };
 	const char *pki = installation_config(m, "pki");
 	const char *audit_log = value_get_cstr(&m->arena, &r->old, "auditLogPath");
 	int64_t revision;
@@ -354,50 +354,21 @@ static struct err *write_machine(struct restoration *r)
 
 /* ---- the start ---- */
 
-/* Returns how many were told. A node that does not answer is no error: those of lost masters never will. */
-static size_t tell_nodes(struct restoration *r, const struct config *c)
+/* A node that does not answer is no error: those of lost masters never will. */
+static void tell_nodes(struct restoration *r, const struct config *c)
 {
 	struct announcement an = { .machine = &r->machine, .config = c };
 	scoped_err struct err *e = NULL;
-	size_t told = 0;
 
-	if (r->options->force) {
-		printf("With --force no node was told, since the old cluster may run. To take "
-		       "over\n"
-		       "its nodes, run here:\n");
-	} else {
-		moved_machines_add(
-			&r->machine.arena, &an.members,
-			(struct moved_machine){ .name = c->name, .address = c->self->address });
-		progress("giving the nodes the address of this machine");
-		e = announce_addresses(&an);
-		for (size_t i = 0; i < an.nodes.count; i++)
-			told += an.nodes.items[i].failure == NULL;
-		if (e == NULL)
-			return told;
-		printf("\nNot all nodes were reached. 'kubectl delete node' removes those of lost\n"
-		       "machines. To try the others again, run here:\n");
-	}
-	printf("\n  tripod address update %s=%s\n\n", c->name, c->self->address);
-	return told;
-}
-
-/* A cluster that has taken over nodes is no rehearsal. Without nodes, only the user can know. */
-static void settle_lineage(struct restoration *r, size_t told_nodes)
-{
-	struct own_backups own = { 0 };
-	scoped_err struct err *e = NULL;
-
-	if (told_nodes > 0)
-		e = masters_open_master(installation_config(&r->machine, "master.json"), &own.masters) ?: masters_open_api(&own.masters, &own.master) ?: own_backups_make_primary(&own);
-	masters_deinit(&own.masters);
+	moved_machines_add(&r->machine.arena, &an.members,
+			   (struct moved_machine){ .name = c->name, .address = c->self->address });
+	progress("giving the nodes the address of this machine");
+	e = announce_addresses(&an);
 	if (e != NULL)
-		progress("warning: %s", e->message);
-	if (told_nodes == 0 || e != NULL)
-		printf("The backups of this cluster are marked as those of a copy. If it replaces "
-		       "the\n"
-		       "original and is not a rehearsal, run here:\n\n"
-		       "  tripod backup configure --primary\n\n");
+		printf("\nNot all nodes were reached. 'kubectl delete node' removes those of lost\n"
+		       "machines. To try the others again, run here:\n\n"
+		       "  tripod address update %s=%s\n\n",
+		       c->name, c->self->address);
 }
 
 /* Asks the master, since an earlier call may have restored the store. */
@@ -430,7 +401,10 @@ static struct err *start_machine(struct restoration *r)
 	printf("\n");
 	fflush(stdout);
 	TRY(config_load_master(installation_config(&r->machine, "master.json"), &config));
-	settle_lineage(r, tell_nodes(r, &config));
+	if (r->options->takes_over)
+		tell_nodes(r, &config);
+	else
+		takeover_explain_hold();
 	config_deinit(&config);
 	advise_on_volumes(r);
 	printf("The cluster was restored to the state of %s.\n", r->time);

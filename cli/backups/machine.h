@@ -13,7 +13,8 @@
 /* As those of `tripod init`; NULL = not given. */
 struct machine_options {
 	const char *name, *address, *role, *virtual_ip, *config_dir, *data_dir;
-	bool force; /* Does not look for the old masters, tells no node, takes any virtual IP. */
+	bool force;          /* Takes a virtual IP of another network. */
+	bool takes_over;     /* Tells the nodes. Otherwise no other machine is contacted. */
 	const char *command; /* All arguments as one text, to recognize a repetition. */
 };
 /* Sets `store` and `files` of the replay and runs it. */

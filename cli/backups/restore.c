@@ -14,7 +14,7 @@
 #include "base/address.h"
 #include "base/log.h"
 #include "cli/backups/machine.h"
-#include "cli/backups/review.h"
+#include "cli/backups/takeover.h"
 #include "daemon/config/config.h"
 #include "base/os/file.h"
 #include "daemon/data_dir.h"
@@ -111,12 +111,17 @@ static struct err *read_saved_rows(void *data, database_row_fn *fn, void *fn_dat
 	return replay_run(r);
 }
 
+static struct err *repeat_error(void *data, database_row_fn *fn, void *fn_data)
+{
+	return err_copy(data);
+}
+
 static struct err *find_local_backups(struct recovery *r)
 {
 	struct source *s = &r->local;
 	const char *dir = arena_printf(&s->arena, "%s/" BACKUP_DIRECTORY, r->config.dir);
 
-	if (access(dir, F_OK) != 0)
+	if (access(dir, F_OK) != 0 && errno == ENOENT)
 		return NULL;
 	TRY(source_open(s, dir));
 	TRY(recovery_key_load(r->config.pki, &s->key));
@@ -153,21 +158,33 @@ static struct err *confirm_recovery(const void *data, uint64_t term, uint64_t in
 	return confirm_destruction(r->call, loss);
 }
 
-/* With `recovery` in place of source and snapshot: from the directory itself. */
-static struct err *create_cluster(const struct config *c, const struct source *source,
+struct restore_call {
+	const char *config_file, *series, *source_name;
+	int64_t time_ms; /* 0: the latest. */
+	struct machine_options machine;
+	struct source source;
+	struct config config;
+};
+
+/* With `recovery` in place of `restore` and snapshot: from the directory itself. */
+static struct err *create_cluster(const struct config *c, const struct restore_call *restore,
 				  const char *snapshot, const struct recovery *recovery)
 {
+	const struct source *source = restore != NULL ? &restore->source : NULL;
 	scoped_vault vault = { .pki = c->pki };
-	struct restore_review review = { .pki = c->pki,
-					 .source = source,
-					 .encrypt_secrets = c->encrypt_secrets,
-					 .vault = &vault };
+	struct takeover takeover = { .when = restore == NULL               ? TAKEOVER_RECOVERY
+					     : restore->machine.takes_over ? TAKEOVER_NOW
+									   : TAKEOVER_LATER,
+				     .review = { .pki = c->pki,
+						 .source = source,
+						 .encrypt_secrets = c->encrypt_secrets,
+						 .vault = &vault } };
 	struct backup_member member = { .dir = c->dir,
 					.cluster = c->cluster,
 					.name = c->name,
 					.vault = &vault,
-					.review = restore_review_run,
-					.review_data = &review,
+					.review = takeover_prepare,
+					.review_data = &takeover,
 					.confirm = confirm_recovery,
 					.confirm_data = recovery };
 	int64_t revision = 0;
@@ -177,7 +194,7 @@ static struct err *create_cluster(const struct config *c, const struct source *s
 		member.backup_count = recovery->backup_count;
 	}
 	if (source != NULL && source->catalog.count == 0)
-		review.snapshot = snapshot;
+		takeover.review.snapshot = snapshot;
 	TRY(ownership_recover(c->dir));
 	TRY(dir_make(c->dir, 0700));
 	TRY(data_dir_check(c->dir, "master"));
@@ -186,24 +203,15 @@ static struct err *create_cluster(const struct config *c, const struct source *s
 			     : backup_recover(&member, &revision));
 	if (vault_newest(&vault) != NULL)
 		TRY(data_dir_mark_encrypted(c->dir));
-	progress("%s: restored revision %lld", c->dir, (long long)(review.revision ?: revision));
+	progress("%s: restored revision %lld", c->dir,
+		 (long long)(takeover.review.revision ?: revision));
 	if (c->master_count > 1)
 		print_next_steps(c);
-	if (source != NULL)
-		progress("the backups of this cluster will be marked as those of a copy. If it "
-			 "replaces the original and is not a rehearsal, run 'tripod backup "
-			 "configure --primary' when it has started");
-	restore_review_advise(review.unverified);
+	if (takeover.when == TAKEOVER_LATER)
+		takeover_explain_hold();
+	restore_review_advise(takeover.review.unverified);
 	return NULL;
 }
-
-struct restore_call {
-	const char *config_file, *series, *source_name;
-	int64_t time_ms; /* 0: the latest. */
-	struct machine_options machine;
-	struct source source;
-	struct config config;
-};
 
 static struct err *plan_replay(struct restore_call *c, struct replay *ret)
 {
@@ -218,8 +226,9 @@ static struct err *plan_replay(struct restore_call *c, struct replay *ret)
 }
 
 /* The directory has a fixed name, so that the Secrets that a killed call has left do not stay. */
-static struct err *replay_in_place(struct config *c, const struct source *source, struct replay *r)
+static struct err *replay_in_place(struct restore_call *restore, struct replay *r)
 {
+	struct config *c = &restore->config;
 	const char *work = arena_printf(&c->arena, "%s/" RESTORE_STAGED_STORE, c->dir);
 	bool had_directory = access(c->dir, F_OK) == 0;
 	scoped_fd lock = -1;
@@ -238,7 +247,7 @@ static struct err *replay_in_place(struct config *c, const struct source *source
 	if (e == NULL) {
 		progress("the backup is intact, with the state of %s",
 			 backup_time_text(r->reached_ms).text);
-		e = create_cluster(c, source,
+		e = create_cluster(c, restore,
 				   arena_printf(&c->arena, "%s/" REPLAY_SNAPSHOT, r->store), NULL);
 	}
 	err_free(disk_remove(work));
@@ -254,7 +263,7 @@ static struct err *restore_snapshot(struct restore_call *c)
 	TRY(bucket_from_options(&c->source.arena, NULL, &c->source.bucket, &none));
 	if (c->config_file != NULL && c->time_ms == 0 && c->series == NULL &&
 	    c->source.key_file == NULL)
-		return create_cluster(&c->config, &c->source, c->source_name, NULL);
+		return create_cluster(&c->config, c, c->source_name, NULL);
 	TRY(backup_check(c->source_name));
 	return err_new(ERR_BAD_REQUEST,
 		       "'%s' is a snapshot of the store alone: --config is required, and no other "
@@ -291,7 +300,7 @@ static struct err *restore_source(struct restore_call *c)
 		return restore_snapshot(c);
 	TRY(plan_replay(c, &replay));
 	if (c->config_file != NULL)
-		return replay_in_place(&c->config, &c->source, &replay);
+		return replay_in_place(c, &replay);
 	warn_of_later_key(&c->source);
 	return machine_restore(m, &replay);
 }
@@ -309,6 +318,7 @@ struct err *run_backup_restore(struct call *call)
 					       .config_dir = call_text(call, "config-dir"),
 					       .data_dir = call_text(call, "data-dir"),
 					       .force = call_has(call, "force"),
+					       .takes_over = call_has(call, "take-over"),
 					       .command = call->line },
 				  .source = source_of_call(call) };
 	struct err *e;
@@ -325,13 +335,19 @@ struct err *run_backup_restore(struct call *call)
 struct err *run_recover(struct call *call)
 {
 	struct recovery r = { .call = call };
+	scoped_err struct err *unread = NULL;
+	struct saved_rows failing;
 	struct err *e;
 
 	TRY(config_load_master(call_text(call, "config"), &r.config));
-	e = find_local_backups(&r);
-	if (e != NULL)
-		progress("warning: recovering without the local backups: %s", e->message);
-	err_free(e);
+	unread = find_local_backups(&r);
+	if (unread != NULL) {
+		progress("warning: recovering without the local backups: %s", unread->message);
+		/* It is the recovery's error only if that needs a backup. */
+		failing = (struct saved_rows){ .read = repeat_error, .data = unread };
+		r.backups = &failing;
+		r.backup_count = 1;
+	}
 	e = create_cluster(&r.config, NULL, NULL, &r);
 	source_deinit(&r.local);
 	config_deinit(&r.config);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: `tripod backup save` writes a snapshot of the store to a file. Masters that
- * are cut off from the majority come last.
+ * wiring: `tripod backup save` writes a snapshot of the store to a file. A master that
+ * is cut off from the majority is asked only after a confirmation.
  *
  *   FILE.part --complete, checksum verified, synced--> FILE
  */
@@ -15,19 +15,23 @@
 
 #include "base/os/file.h"
 #include "cli/client/find.h"
+#include "cli/grammar/confirm.h"
 #include "daemon/client/snapshot_download.h"
 #include "daemon/client/terminal.h"
 #include "store/database/backup.h"
 
-static struct err *save_snapshot(struct masters *m, const char *part, int fd)
+static struct err *save_snapshot(const struct call *call, struct masters *m, const char *part,
+				 int fd)
 {
+	static const char loss[] = "no master of a majority has sent a snapshot, and that of "
+				   "another may lack acknowledged writes, which 'tripod cluster "
+				   "recover' keeps";
 	scoped_err struct err *e = download_snapshot(m, DOWNLOAD_FROM_MAJORITY, part, fd);
 
 	if (e != NULL) {
+		TRY(err_wrap(confirm_destruction(call, loss), "%s", e->message));
 		TRY(download_snapshot(m, DOWNLOAD_FROM_ANY, part, fd));
-		progress("warning: no master of a majority has sent a snapshot, so this one may "
-			 "lack acknowledged writes; "
-			 "'tripod cluster recover' keeps them");
+		progress("warning: %s", loss);
 	}
 	return fsync(fd) == 0 ? backup_embed_key(part, m->pki)
 			      : err_errno(errno, "cannot sync '%s'", part);
@@ -77,7 +81,7 @@ struct err *run_backup_save(struct call *call)
 	TRY(masters_find_local(call, DOWNLOAD_REASON, &m));
 	TRY(open_directory(file, &dir));
 	TRY(open_part(part, &fd));
-	e = save_snapshot(&m, part, fd);
+	e = save_snapshot(call, &m, part, fd);
 	if (e == NULL)
 		e = file_publish(part, file);
 	if (e != NULL) {

@@ -43,6 +43,7 @@ command_run run_doctor, run_support;
 command_run run_certs, run_certs_init, run_certs_issue_node, run_certs_issue_witness, run_names;
 command_run run_certs_readmit;
 command_run run_backup, run_backup_save, run_backup_restore, run_recover, run_import, run_export;
+command_run run_release;
 command_run run_lab_up, run_lab_down, run_lab_fault, run_lab_drill, run_dev, run_encryption;
 command_run run_reboot, run_reboot_verb, run_alerts;
 command_run run_machines_list, run_machines_remove, run_machines_allow, run_machines_restart;

@@ -136,14 +136,6 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 	return c;
 }
 
-static bool will_prefer_crun(const struct init_options *o)
-{
-	const struct config_key *k = config_key_find(BYTES_STR("preferCrun"));
-	const struct value by_default = config_key_default(k);
-
-	return value_true(value_get(&o->seed, k->name) ?: &by_default);
-}
-
 /* [fields: unchecked] */
 static struct err *check_options_again(struct installation *m, const struct init_options *o,
 				       const struct config *c)
@@ -180,9 +172,7 @@ static struct err *check_backups_are_off(struct installation *m)
 	return e;
 }
 
-/*
- * Reads the cluster from the configuration of a machine that was set up before. [fields: unchecked]
- */
+/* Reads the cluster from the configuration of a machine that was set up before. */
 static struct err *read_cluster(struct installation *m, struct init_options *o,
 				struct setup_cluster *c)
 {
@@ -302,6 +292,26 @@ static struct err *print_next_steps(struct installation *m, const struct setup *
 	return NULL;
 }
 
+/* The agent of a held cluster would never become ready. `tripod cluster release` starts it. */
+static struct err *start_node(struct installation *m, const struct setup *s)
+{
+	Tripod__V1__ClusterStatus *status;
+	struct request_target own;
+	const char *state;
+
+	TRY(installation_master(m, &own));
+	TRY(request_status(&own, &m->arena, &status));
+	if (status->self != NULL && status->self->hold[0] != '\0') {
+		progress("node %s waits for 'tripod cluster release'", s->name);
+		return NULL;
+	}
+	TRY(installation_start(m, INSTALLATION_AGENT));
+	TRY(setup_label_node(m));
+	TRY(setup_node_state(m, s, &state));
+	progress("node %s is %s", s->name, state);
+	return NULL;
+}
+
 static struct err *init_machine(struct installation *m, struct init_options *o)
 {
 	bool again = installation_has(m, INSTALLATION_MASTER);
@@ -331,8 +341,7 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 		merge_options(&m->arena, o);
 		TRY(config_settings_check(&m->arena, &o->seed));
 		c = plan_cluster(m, o);
-		if (will_prefer_crun(o))
-			setup_prefer_crun(&o->setup);
+		setup_prefer_crun(&o->setup);
 	}
 	TRY(write_files(m, o, &c));
 	TRY(start_master(m));
@@ -343,14 +352,8 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	TRY(names_add(installation_config(m, "master.json"), &names));
 	progress("master %s is ready at %s", o->setup.name, o->setup.address);
 	TRY(setup_write_kubeconfig(m, &o->setup, &c));
-	if (installation_has(m, INSTALLATION_AGENT)) {
-		const char *state;
-
-		TRY(installation_start(m, INSTALLATION_AGENT));
-		TRY(setup_label_node(m));
-		TRY(setup_node_state(m, &o->setup, &state));
-		progress("node %s is %s", o->setup.name, state);
-	}
+	if (installation_has(m, INSTALLATION_AGENT))
+		TRY(start_node(m, &o->setup));
 	TRY(own_backups_introduce(installation_config(m, "master.json")));
 	return print_next_steps(m, &o->setup);
 }

@@ -58,7 +58,7 @@ struct err *setup_node_state(struct installation *m, const struct setup *s,
 			     const char **ret) MUST_CHECK;
 /* Checks --external-ip and --runtime before anything is written. */
 struct err *setup_node_options_check(struct installation *m, const struct setup *s) MUST_CHECK;
-/* For a new node of a cluster with the setting preferCrun. Leaves a runtime that the user has named. */
+/* For a new node. Leaves a runtime that the user has named. */
 void setup_prefer_crun(struct setup *s);
 /* Refuses a name that a node cannot have. */
 struct err *setup_name_check(const char *name) MUST_CHECK;

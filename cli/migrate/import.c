@@ -7,7 +7,7 @@
  *
  * The API cannot create an object with its uid, and controllers would act on each object as it
  * arrives. So the objects go into the database of the stopped master. However the command ends, the
- * master finds all of them or none.
+ * master finds all of them or none. With them it finds the hold, since the source may still run.
  *
  * A dry run also works without a cluster, since none can be created on a machine that still runs the source.
  */
@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "api/machinery/storage_keys.h"
+#include "api/server/hold.h"
 #include "base/array.h"
 #include "cli/grammar/call.h"
 #include "cli/migrate/merge.h"
@@ -116,6 +117,16 @@ static struct err *check_target(struct import *im)
 	}
 }
 
+/* That of a restore stays, since it holds more. */
+static struct err *hold_cluster(struct import *im, struct database_edit *target)
+{
+	struct bytes hold;
+
+	TRY(database_edit_get(target, HOLD_KEY, im->a, &hold));
+	return hold.len > 0 ? NULL
+			    : database_edit_put(target, HOLD_KEY, BYTES_STR(HOLD_AFTER_IMPORT));
+}
+
 static struct err *merge_source(struct import *im, enum merge_mode mode)
 {
 	const struct config *c = &im->config;
@@ -141,7 +152,7 @@ static struct err *merge_source(struct import *im, enum merge_mode mode)
 	im->findings = findings_copy(&im->of_source);
 	e = merge_run(&g);
 	if (e == NULL && mode == MERGE_WRITE && g.imported > 0 && !findings_block(&im->findings))
-		e = database_edit_commit(g.target);
+		e = hold_cluster(im, g.target) ?: database_edit_commit(g.target);
 	database_edit_free(g.target);
 	im->imported = g.imported;
 	return e;
@@ -257,6 +268,9 @@ static struct err *import_cluster(struct import *im)
 	fflush(stdout);
 	if (findings_block(&im->findings))
 		return err_new(ERR_CONFLICT, "nothing was imported: see 'Prevents the import'");
+	if (!im->dry_run && im->imported > 0)
+		puts("The cluster is held: it serves no node, and starts no pod. When the source "
+		     "no\nlonger runs these workloads, run here:\n\n  tripod cluster release\n");
 	printf("%s %zu of %zu objects.\n", im->dry_run ? "Would import" : "Imported", im->imported,
 	       im->source.entries.count);
 	return NULL;

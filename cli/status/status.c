@@ -86,6 +86,9 @@ static void print_members(struct arena *a, const struct query *q, bool wide)
 			listing_note(
 				&l,
 				"  cannot be reached from here; shown as another master sees it");
+		if (r.hold != NULL)
+			listing_note(&l,
+				     "  held: it serves no node until 'tripod cluster release'");
 		if (r.safe_mode != NULL)
 			listing_note(&l,
 				     "  safe mode: it runs no controllers; see 'tripod doctor'");
@@ -270,6 +273,7 @@ static struct value describe_member(struct arena *a, const struct query *q, size
 		value_set(a, &member, "diskFull", value_bool(true));
 	if (r.repairs > 0)
 		value_set(a, &member, "repairs", value_int(r.repairs));
+	value_set_nonempty(a, &member, "hold", r.hold);
 	value_set_nonempty(a, &member, "safeMode", r.safe_mode);
 	for (size_t k = 0; k < r.set_aside_count; k++)
 		value_append(a, value_need_list(a, &member, "setAside"), value_str(r.set_aside[k]));

@@ -381,6 +381,7 @@ struct member_row query_row(const struct query *q, size_t i)
 	r.repairs = m->repairs;
 	r.set_aside = m->set_aside;
 	r.set_aside_count = m->n_set_aside;
+	r.hold = m->hold[0] != '\0' ? m->hold : NULL;
 	r.safe_mode = m->safe_mode[0] != '\0' ? m->safe_mode : NULL;
 	r.expires_s = m->certificates_expire_s;
 	/* Of another member it is unknown until its first report. */

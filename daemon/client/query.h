@@ -54,6 +54,7 @@ struct member_row {
 	uint64_t id, term, applied, lag, last_log_term, last_log_index;
 	char *const *set_aside;
 	size_t set_aside_count;
+	const char *hold;      /* Its reason; NULL: the cluster is not held. */
 	const char *safe_mode; /* Its cause; NULL: it is not in safe mode. */
 	int64_t expires_s;     /* 0 = unknown. */
 	uint32_t repairs;

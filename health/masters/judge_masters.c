@@ -594,6 +594,22 @@ static void judge_cluster(struct judge *j, const struct value *status)
 	judge_versions(j, status);
 }
 
+static void judge_hold(struct judge *j, const struct value *members)
+{
+	VALUE_FOR(m, members) {
+		if (value_get(m, "hold") == NULL)
+			continue;
+		JUDGE(j, ClusterHeld, ERROR, NULL,
+		      arena_printf(j->a,
+				   "the cluster is held since its %s: it serves no node, and "
+				   "starts no pod",
+				   judge_text(j, m, "hold")),
+		      "stop the cluster from which the objects came, and run 'tripod cluster "
+		      "release' on a master");
+		return;
+	}
+}
+
 void judge_masters(struct judge *j)
 {
 	const struct value *status = value_get(j->facts, "status"),
@@ -601,6 +617,7 @@ void judge_masters(struct judge *j)
 	const bool has_leader = value_true(value_get(status, "hasLeader"));
 	const bool is_disputed = judge_damage(j, members, has_leader);
 
+	judge_hold(j, members);
 	if (!has_leader && !is_disputed)
 		judge_no_leader(j, members);
 	VALUE_FOR(m, members) {

@@ -16,6 +16,7 @@
 #include <urcu/urcu-memb.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/server/hold.h"
 #include "api/server/request.h"
 #include "base/backoff.h"
 #include "base/log.h"
@@ -274,6 +275,7 @@ static uint64_t run_round(struct notifier *n)
 	const struct value all = parse_object(&a, read_stored(n, &a, CLUSTER_SETTINGS_KEY));
 	scoped_err struct err *e =
 		alert_settings_read(&a, value_get(&all, ALERTS_SETTING), &r.settings);
+	bool is_rehearsal;
 
 	if (e != NULL) {
 		replace_text(&n->own.pending, "{}");
@@ -281,13 +283,20 @@ static uint64_t run_round(struct notifier *n)
 		health_monitor_set_alert_problem(n->health, NULL);
 		return 0;
 	}
-	judge_cluster(&r);
+	/* A rehearsal must neither probe the real nodes nor report them as lost. */
+	is_rehearsal = hold_read(n->store) == HOLD_RESTORE;
+	if (is_rehearsal)
+		r.pause_ms = ROUND_MS_MAX;
+	else
+		judge_cluster(&r);
 	if (n->stopping) /* The judgement may have been abandoned. */
 		return 0;
 	if (n->tests_done != n->tests_requested)
 		send_test(&r);
-	run_own_group(&r);
-	run_cluster_group(&r);
+	if (!is_rehearsal) {
+		run_own_group(&r);
+		run_cluster_group(&r);
+	}
 	if (!r.has_news)
 		n->retry_ms = 0;
 	publish_report(&r);

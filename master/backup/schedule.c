@@ -18,6 +18,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/storage_keys.h"
+#include "api/server/hold.h"
 #include "api/server/prefix_watch.h"
 #include "api/server/state/backup_report.h"
 #include "base/array.h"
@@ -78,6 +79,7 @@ struct backup_schedule {
 	struct task recording;
 	struct recorder recorder;
 	struct recorder_round round;
+	bool avoids_bucket; /* In that round: the bucket is still that of the original cluster. */
 	enum { TO_NOWHERE, TO_DISK, TO_DISK_AND_S3 } destination; /* As the settings say. */
 
 	struct task writing;
@@ -111,6 +113,8 @@ static struct err *record_round(struct backup_schedule *s, const struct store_kv
 	s->destination = max(s->destination, TO_DISK); /* Unreadable settings are a problem. */
 	TRY(read_settings(s, secret, &a, &settings));
 	TRY(recovery_key_save(s->config->pki, &settings.key));
+	if (s->avoids_bucket)
+		settings.s3 = NULL;
 	s->destination = settings.off ? TO_NOWHERE : settings.s3 != NULL ? TO_DISK_AND_S3 : TO_DISK;
 	round.settings = &settings;
 	round.settings_revision = secret->mod_revision;
@@ -410,6 +414,7 @@ static void begin_round(struct backup_schedule *s, const struct store_status *st
 					 .idle_periods = s->idle_periods,
 					 .samples = memcpy(mem_alloc(bytes), s->samples, bytes),
 					 .count = s->sample_count };
+	s->avoids_bucket = hold_read(s->store) == HOLD_RESTORE;
 	if (s->round.full_written)
 		s->full_state = FULL_ENDING;
 	s->round_ms = loop_now_ms(s->loop) + ROUND_MS;

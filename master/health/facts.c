@@ -6,6 +6,7 @@
 #include "master/health/facts.h"
 
 #include "api/machinery/timestamp.h"
+#include "api/server/hold.h"
 #include "api/server/login/login.h"
 #include "api/server/session/session_table.h"
 #include "api/server/state/backup_report.h"
@@ -137,6 +138,7 @@ static struct value describe_self(struct arena *a, const struct health_sources *
 	value_set(a, &member, "disputed", value_bool(st->is_disputed));
 	value_set(a, &member, "repairs", value_int(st->repairs));
 	value_set(a, &member, "certificatesUntil", describe_day(a, from->certificates->expire_s));
+	value_set_nonempty(a, &member, "hold", hold_name(hold_read(from->store)));
 	describe_backups(a, &member);
 	describe_crashes(a, &member);
 	return member;

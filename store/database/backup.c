@@ -446,6 +446,7 @@ static struct err *merge_with_backups(struct disk *disk, const struct backup_mem
 {
 	scoped_free char *damaged = mem_printf("%s/" REPLAY "/state.db", m->dir);
 	scoped_free char *merged = mem_printf("%s/" MERGED_DB, m->dir);
+	scoped_err struct err *unread = NULL;
 
 	for (size_t i = 0; i < m->backup_count; i++) {
 		struct err *e;
@@ -459,8 +460,15 @@ static struct err *merge_with_backups(struct disk *disk, const struct backup_mem
 		if (e->code == ERR_NO_SPACE)
 			return e;
 		log_warn("cannot repair the database with this backup", LOG_ERR(e));
-		err_free(e);
+		if (e->code == ERR_IO)
+			unread = err_keep_first(unread, e);
+		else
+			err_free(e);
 	}
+	/* That backup may have the rows, so the advice to restore older data would be wrong. */
+	if (unread != NULL)
+		return err_wrap(err_copy(unread),
+				"cannot repair the database until this error is gone");
 	return err_new(ERR_CORRUPT, "no backup has the damaged rows");
 }
 

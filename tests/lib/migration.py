@@ -184,6 +184,9 @@ class Master:
         self.process.terminate()
         self.process.wait()
 
+    def release(self):
+        run("tripod", "cluster", "release", "--cluster", self.config)
+
     def importing(self, *options):
         return "tripod", "cluster", "import", "--config", self.config, *options
 

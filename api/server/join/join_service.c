@@ -25,6 +25,7 @@
 #include "api/machinery/tripod/local_volume.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/removed.h"
+#include "api/server/hold.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
 #include "api/server/join/join_audit.h"
@@ -288,6 +289,9 @@ static struct err *admit_machine(struct grpc_call *call, const struct user *u,
 	if (!st.ready)
 		return err_new(ERR_UNAVAILABLE,
 			       "this master has no contact with the cluster's leader");
+	if (m->node_request.len > 0 && hold_read(s->config.store) != HOLD_NONE)
+		return err_new(ERR_CONFLICT, "the cluster is held, and serves no node: run 'tripod "
+					     "cluster release' on a master first");
 	if (!is_machine_name(m->name))
 		return err_new(ERR_BAD_REQUEST,
 			       "'%s' is not a valid name: lower-case letters, digits, '-' and '.', "

@@ -16,6 +16,7 @@
 
 #include "api/server/auth/auth.h"
 #include "api/server/auth/removed.h"
+#include "api/server/hold.h"
 #include "api/server/orders/orders.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/probe_reports.h"
@@ -220,6 +221,9 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 		return err_new(ERR_BAD_REQUEST, "user_agent is not a valid header value");
 	if (version_is_too_old(m->version))
 		return refuse_old_agent(node, m->version);
+	if (hold_read(s->server->config.store) != HOLD_NONE)
+		return err_new(ERR_UNAVAILABLE,
+			       "the cluster is held: see 'tripod cluster release'");
 	if (!session_table_admits(s->server->config.sessions))
 		return err_new(ERR_UNAVAILABLE,
 			       "this master does not have the bootstrap roles yet");

@@ -6,6 +6,7 @@
  *                      PUT: check -> store if the revision is still the client's -> respond [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
+#include "api/server/hold.h"
 #include "api/server/login/login.h"
 #include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
@@ -159,6 +160,20 @@ static void on_part(struct api_request *r, struct bytes part)
 		buf_add(&r->body, part.data, part.len);
 }
 
+/* For a restored cluster, to be released and to be the primary one are the same. */
+static void take_over(struct settings_call *c, bool releases)
+{
+	struct api_request *r = c->r;
+	const bool is_restored = hold_read(api_store(r->server)) == HOLD_RESTORE;
+
+	if (!releases || is_restored)
+		commit_put(r->a, &r->commit, login_of(r->server)->authority->lineage_key,
+			   BYTES_STR("primary"));
+	if (releases || is_restored)
+		commit_delete(r->a, &r->commit, HOLD_KEY);
+	submit_commit(c);
+}
+
 static void serve_post(struct settings_call *c)
 {
 	struct api_request *r = c->r;
@@ -168,9 +183,9 @@ static void serve_post(struct settings_call *c)
 
 	if (e != NULL) {
 		end_call(r, NULL, e);
-	} else if (value_true(value_get(&body, "primary"))) {
-		commit_put(r->a, &r->commit, authority->lineage_key, BYTES_STR("primary"));
-		submit_commit(c);
+	} else if (value_true(value_get(&body, "primary")) ||
+		   value_true(value_get(&body, "release"))) {
+		take_over(c, value_true(value_get(&body, "release")));
 	} else if (value_get(&body, ALERTS_SETTING) != NULL) {
 		body = authority->describe_alerts(
 			authority->notifier, r->a,

@@ -10,6 +10,7 @@
 #include "api/server/auth/lasting_rights.h"
 #include "api/server/auth/old_certificates.h"
 #include "api/server/flow.h"
+#include "api/server/hold.h"
 #include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/session_table.h"
@@ -130,6 +131,7 @@ static bool send_status(struct grpc_call *call)
 		reply.self->last_log_index = st.last_log_index;
 		if (st.removed)
 			reply.self->role = (char *)"removed";
+		reply.self->hold = (char *)hold_name(hold_read(s->config.store));
 		describe_crashes(&a, reply.self);
 		reply.self->virtual_ip_missing = s->config.virtual_ip_missing != NULL &&
 						 atomic_load(s->config.virtual_ip_missing);
