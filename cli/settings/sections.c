@@ -4,7 +4,6 @@
 
 #include <libgen.h>
 
-#include "agent/runtime/image/sources/registries.h"
 #include "agent/runtime/image/sources/settings_kept.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
@@ -61,18 +60,6 @@ static struct err *convert_names(struct conversion *c)
 	return api_names_read(c->a, &c->object, &c->section);
 }
 
-/* Nodes skip what k3s skips, which here would report a login as in effect that no node uses. */
-static struct err *check_registries(struct arena *a, struct bytes yaml)
-{
-	struct registries parsed;
-
-	TRY(registries_parse(a, yaml, &parsed));
-	if (parsed.ignored_count > 0)
-		return SETTING_ERROR("nodes would ignore these parts: %s",
-				     registries_format_ignored(a, &parsed));
-	return settings_check_shared(yaml, NULL);
-}
-
 static struct err *convert_registries(struct conversion *c)
 {
 	scoped_buf json = { 0 }, yaml = { 0 };
@@ -81,7 +68,7 @@ static struct err *convert_registries(struct conversion *c)
 	if (c->given != NULL) {
 		json_write(&json, c->given);
 		yaml_from_json(buf_bytes(&json), &yaml);
-		TRY(check_registries(c->a, buf_bytes(&yaml)));
+		TRY(settings_check_shared_strictly(buf_bytes(&yaml)));
 		set_data(c, REGISTRIES_KEY, setting_base64(c->a, buf_bytes(&yaml)));
 	}
 	text = request_decode(c->a, value_get(value_get(&c->object, "data"), REGISTRIES_KEY));

@@ -190,6 +190,18 @@ struct err *settings_check_shared(struct bytes text, const void *unused)
 	return settings_check_registries(text, NULL);
 }
 
+struct err *settings_check_shared_strictly(struct bytes text)
+{
+	scoped_arena a = { 0 };
+	struct registries r;
+
+	TRY(registries_parse(&a, text, &r));
+	if (r.ignored_count > 0)
+		return err_new(ERR_BAD_REQUEST, "nodes would ignore these parts: %s",
+			       registries_format_ignored(&a, &r));
+	return settings_check_shared(text, NULL);
+}
+
 struct err *settings_check_providers(struct bytes text, const void *dir)
 {
 	struct provider_list list;

@@ -31,6 +31,8 @@ struct err *settings_check_file(const char *path, settings_check *check,
 struct err *settings_check_registries(struct bytes text, const void *unused) MUST_CHECK;
 /* The same for that of the cluster, which may name no file: its author could make a node use any key. */
 struct err *settings_check_shared(struct bytes text, const void *unused) MUST_CHECK;
+/* Also refuses what nodes skip, so that no command reports a login as in effect that no node uses. */
+struct err *settings_check_shared_strictly(struct bytes text) MUST_CHECK;
 /* Docker's file of logins in this directory (may be NULL), on the heap. NULL: there is none. */
 char *settings_find_logins(const char *dir);
 struct err *settings_check_logins(struct bytes text, const void *unused) MUST_CHECK;
