@@ -208,7 +208,7 @@ static void choose_series(struct inspection *in, const char *name)
 
 static struct err *replay_with_files(struct arena *a, struct replay *r)
 {
-	struct scratch scratch;
+	struct scratch scratch = { 0 };
 	struct err *e;
 
 	TRY(make_scratch(a, "/dev/shm", &scratch));
@@ -289,7 +289,7 @@ static struct err *verify_snapshot(struct backup_call *c)
 	scoped_vault vault = { 0 };
 	struct backup_member member = { .cluster = "verify", .name = "verify", .vault = &vault };
 	struct value json = value_list();
-	struct scratch scratch;
+	struct scratch scratch = { 0 };
 	int64_t revision;
 	struct err *e;
 
