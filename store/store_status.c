@@ -154,13 +154,22 @@ static void fill_status(const struct store *s, struct store_status *st)
 	st->api_urls_digest = digest_api_urls(st);
 }
 
+static bool has_same_versions(const struct store_status *a, const struct store_status *b)
+{
+	for (size_t i = 0; i < a->member_count && i < b->member_count; i++) {
+		if (strcmp(a->members[i].version, b->members[i].version) != 0)
+			return false;
+	}
+	return true;
+}
+
 static bool must_notify(const struct store_status *a, const struct store_status *b)
 {
 	/* Components that are active while this member leads work in one term. */
 	return a->leader_id != b->leader_id || a->role != b->role || a->ready != b->ready ||
 	       (a->role == STORE_LEADER && a->term != b->term) ||
 	       a->alarm_nospace != b->alarm_nospace || a->key_generation != b->key_generation ||
-	       a->api_urls_digest != b->api_urls_digest;
+	       a->api_urls_digest != b->api_urls_digest || !has_same_versions(a, b);
 }
 
 static void call_watcher(struct loop_post *post)
