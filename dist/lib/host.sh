@@ -56,7 +56,7 @@ find_conda_forge() {
 tree_git() {
 	GIT_OPTIONAL_LOCKS=0 git -c "safe.directory=$tree" -C "$tree" "$@"
 }
-# The results of the tests are no source: recording them must not change the files that were tested.
+# The results of the tests are no source: committing them must not change the files that were tested.
 source_git() {
 	tree_git "$@" -- . ':!tests/results.tsv'
 }

@@ -109,7 +109,7 @@ def set_environment(long: bool) -> None:
 
 
 def estimated(tests: list[catalog.Test]) -> list[catalog.Test]:
-    table = results.read(TREE / results.PATH)
+    table = results.latest(TREE)
     for test in tests:
         estimates.estimate(test.job, table, CORES)
     return tests

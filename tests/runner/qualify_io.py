@@ -24,8 +24,8 @@ class Unfit(Exception):
 
 
 def git_lines(tree: Path, *arguments: str) -> list[str]:
-    """About all files but the table, so that a commit of results makes no new candidate."""
-    command = ["git", "--no-optional-locks", "-C", str(tree), *arguments, "--", ".", f":!{results.PATH}"]
+    """About all files but the released table, so that its commit makes no new candidate."""
+    command = ["git", "--no-optional-locks", "-C", str(tree), *arguments, "--", ".", f":!{results.RELEASED_PATH}"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise Unfit(f"--qualify needs a clone: {done.stderr.strip()}")
@@ -56,7 +56,7 @@ class Qualification:
         self.scheduler = scheduler
         self.history = history_of(tree)
         self.candidate = self.history[0]
-        stored = results.read(tree / results.PATH)
+        stored = results.latest(tree)
         self.table = {test.job.name: stored.get(test.job.name, Row()) for test in all_tests}
 
     def age_of(self, test: catalog.Test) -> int:

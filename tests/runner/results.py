@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The table tests/results.tsv, which has the latest result of each test."""
+"""The table with the latest result of each test."""
 import enum
 import os
 from dataclasses import astuple, dataclass
@@ -7,7 +7,8 @@ from pathlib import Path
 
 from tests.runner.job import Ending
 
-PATH = "tests/results.tsv"
+PATH = "build/results.tsv"
+RELEASED_PATH = "tests/results.tsv"  # The table of the last release.
 HEADER = ["test", "commit", "result", "attempts", "seconds", "cpu_seconds"]
 
 
@@ -67,8 +68,14 @@ def read(path: Path) -> Table:
     return table
 
 
+def latest(tree: Path) -> Table:
+    """A clone begins with the table of the last release."""
+    return read(tree / PATH if (tree / PATH).exists() else tree / RELEASED_PATH)
+
+
 def write(path: Path, table: Table) -> None:
     """A kill or a power cut leaves the old table or the new one."""
+    path.parent.mkdir(exist_ok=True)
     draft = path.with_name(f"{path.name}~")
     with draft.open("w") as file:
         print(*HEADER, sep="\t", file=file)

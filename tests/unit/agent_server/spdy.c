@@ -140,7 +140,8 @@ TEST(spdy, rejects_random_input)
 		if (round % 2 == 0) { /* A valid beginning. */
 			memcpy(junk, "\x78\xbb\xe3\xc6\xa7\xc2", 6);
 		}
-		err_free(spdy_headers_read(&server, &a, BYTES(junk, sizeof(junk)), &h, &n));
+		CHECK_ERR(spdy_headers_read(&server, &a, BYTES(junk, sizeof(junk)), &h, &n),
+			  ERR_PROTOCOL);
 		spdy_headers_deinit(&server);
 	}
 }
