@@ -116,5 +116,4 @@ base_libbase_a_SOURCES = \
 	base/url.c \
 	base/url.h \
 	base/uuid.c \
-	base/versions.c \
 	base/versions.h

@@ -394,8 +394,6 @@ void raft_loop_arm(struct store *s);
 void raft_loop_compact(struct store *s);
 /* Removes the entries before `first` if the state has them durably; else asks for that. */
 void raft_loop_compact_before(struct store *s, uint64_t first);
-/* Empties a log that is completely applied. To be repeated until the state is durable. */
-void raft_loop_drop_log(struct store *s);
 void raft_loop_leader_gone(struct store *s);
 void raft_loop_campaign(struct store *s);     /* A witness starts an election at once. */
 void raft_loop_pace(struct store *s);         /* Periodic: takes the timeout of s->raft.pace. */

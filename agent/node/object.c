@@ -20,6 +20,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/agent_crashes.h"
 #include "api/machinery/tripod/cloud_names.h"
+#include "api/machinery/tripod/fencing.h"
 #include "api/machinery/tripod/kept_volume.h"
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/agent_node.h"

@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 
-#include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
 #include "api/server/request_work.h"
 #include "api/server/server_impl.h"
@@ -268,7 +267,6 @@ struct err *flow_enter(struct api_request *r)
 
 	r->flow.user = flow_caller(r);
 	r->flow.level = choose_level(r);
-	TRY(audit_request_admit(r));
 	if (!is_exempt(r)) {
 		TRY(use_connection(r));
 		TRY(watch ? take_watch(r) : take_place(r));

@@ -375,7 +375,7 @@ static struct err *identify_user(struct api_request *r)
 	}
 	TRY(http_check_work(&work));
 	fairness_classify(r);
-	return flow_enter(r);
+	return audit_request_admit(r) ?: flow_enter(r);
 }
 
 /* Non-resource paths negotiate on their own (paths.c); their errors are JSON. */

@@ -6,7 +6,7 @@
 #include "api/machinery/value.h"
 #include "proto/out/tripod/state.pb-c.h"
 
-/* NULL: the master is down (`c` is NULL), a witness, or of an earlier version. */
+/* NULL: the master is down (`c` is NULL), or a witness. */
 const Tripod__V1__BackupStatus *backup_status_of(const Tripod__V1__ClusterStatus *c);
 /* For a master that has a status: "full 3h ago, changes 12s ago, in S3 12s ago". */
 const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c);

@@ -14,10 +14,9 @@
 #include "cli/grammar/call.h"
 #include "daemon/client/terminal.h"
 
-#define SECRETS        "/api/v1/namespaces/kube-system/secrets"
-#define POLL_MS        200
-#define REMINDER_MS    10000
-#define UPGRADE_ADVICE "upgrade the masters, or run this command on one of them"
+#define SECRETS     "/api/v1/namespaces/kube-system/secrets"
+#define POLL_MS     200
+#define REMINDER_MS 10000
 
 struct err *own_backups_find(struct own_backups *o, const struct call *call, const char *reason)
 {
@@ -55,7 +54,7 @@ static struct err *convert_by_master(struct own_backups *o, struct value body)
 	schedule = value_get(&answer, "schedule");
 	if (value_get(schedule, "s3") == NULL ||
 	    !config_duration_read(value_get(schedule, "interval"), &o->settings.interval_ms))
-		return err_new(ERR_UNIMPLEMENTED, UPGRADE_ADVICE);
+		return err_new(ERR_CORRUPT, "the master sent no settings of backups");
 	o->settings.off = !value_true(value_get(schedule, "enabled"));
 	o->settings.keep = (size_t)value_integer(value_get(schedule, "keep"));
 	o->bucket_text = value_get_cstr(a, schedule, "s3");
@@ -68,14 +67,8 @@ struct err *own_backups_read(struct own_backups *o)
 	struct arena *a = &o->masters.arena;
 
 	TRY(read_secret(o));
-	if (o->masters.pki == NULL) {
-		struct err *e = convert_by_master(o, value_object());
-
-		/* Only an earlier release refuses a request without changes in these ways. */
-		if (e != NULL && (e->code == ERR_BAD_REQUEST || e->code == ERR_NOT_FOUND))
-			return err_wrap(e, UPGRADE_ADVICE);
-		return e;
-	}
+	if (o->masters.pki == NULL)
+		return convert_by_master(o, value_object());
 	TRY(o->configured ? backup_settings_unseal(a, o->masters.pki, &o->secret, &o->settings)
 			  : backup_settings_begin(o->masters.pki, &o->settings));
 	o->bucket_text = backup_bucket_describe(a, o->settings.s3);

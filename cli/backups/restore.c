@@ -166,7 +166,7 @@ struct restore_call {
 	struct config config;
 };
 
-/* With `recovery` in place of `restore` and snapshot: from the directory itself. */
+/* With `recovery` in place of `restore` and snapshot: from the directory itself. [fields: unchecked] */
 static struct err *create_cluster(const struct config *c, const struct restore_call *restore,
 				  const char *snapshot, const struct recovery *recovery)
 {
@@ -177,7 +177,8 @@ static struct err *create_cluster(const struct config *c, const struct restore_c
 									   : TAKEOVER_LATER,
 				     .review = { .pki = c->pki,
 						 .source = source,
-						 .encrypt_secrets = c->encrypt_secrets,
+						 .encrypt_secrets =
+							 value_get(&c->values, "encryptSecrets"),
 						 .vault = &vault } };
 	struct backup_member member = { .dir = c->dir,
 					.cluster = c->cluster,

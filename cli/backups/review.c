@@ -312,12 +312,14 @@ static struct err *warn_of_plain_secrets(struct reviewer *r)
 {
 	struct encryption_plan plan = { 0 };
 	struct value settings, defaults;
+	const struct value *chosen;
 	scoped_err struct err *e = NULL;
 
 	TRY(read_settings(r, CLUSTER_SETTINGS_KEY, &settings));
 	TRY(read_settings(r, CLUSTER_DEFAULTS_KEY, &defaults));
-	plan.rule_count = r->options->encrypt_secrets || vault_newest(r->options->vault) != NULL ||
-			  value_true(value_get(&defaults, "encryptSecrets"));
+	chosen = r->options->encrypt_secrets ?: value_get(&defaults, "encryptSecrets");
+	plan.rule_count =
+		chosen == NULL || value_true(chosen) || vault_newest(r->options->vault) != NULL;
 	if (value_get(&settings, ENCRYPTION_SETTING) != NULL)
 		e = encryption_plan_make(r->a, value_get(&settings, ENCRYPTION_SETTING), &plan);
 	if (e == NULL && plan.rule_count == 0)

@@ -8,11 +8,11 @@
 struct restore_review {
 	const char *pki;             /* Of a master that is restored in place; otherwise NULL. */
 	const struct source *source; /* Needed with `pki`. It has no series for a snapshot. */
-	bool encrypt_secrets;        /* As in the configuration of the master. */
-	const struct vault *vault;   /* That of the backup_member. */
-	const char *snapshot;        /* The file of `tripod backup save FILE`; NULL for a series. */
-	int64_t revision;            /* Result: that of the store after the review. */
-	size_t unverified;           /* Result: claims that got VOLUME_UNVERIFIED_LABEL. */
+	const struct value *encrypt_secrets; /* Of the master's file; NULL: it lacks the key. */
+	const struct vault *vault;           /* That of the backup_member. */
+	const char *snapshot; /* The file of `tripod backup save FILE`; NULL for a series. */
+	int64_t revision;     /* Result: that of the store after the review. */
+	size_t unverified;    /* Result: claims that got VOLUME_UNVERIFIED_LABEL. */
 };
 /* For backup_member.review; `data` is a struct restore_review. Prints what it finds. */
 struct err *restore_review_run(void *data, const char *database) MUST_CHECK;

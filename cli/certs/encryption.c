@@ -100,22 +100,12 @@ static void print_state(const struct settings_run *r)
 				   { "generation", value_int(generation) }, { "members", list }));
 }
 
-static struct err *read_master(struct settings_run *r, size_t i)
-{
-	TRY(settings_read(r, i));
-	if (value_get(&r->state, "members") == NULL)
-		return err_new(ERR_CONFLICT,
-			       "%s has a release without encryption at rest: upgrade it first",
-			       r->masters.names[i]);
-	return NULL;
-}
-
 static struct err *ask_masters(struct settings_run *r, bool (*holds)(const struct settings_run *r),
 			       bool *ret_all)
 {
 	*ret_all = true;
 	for (size_t i = 0; i < r->masters.count; i++) {
-		TRY(read_master(r, i));
+		TRY(settings_read(r, i));
 		if (has_reported(r) && get_report(r, "problem") != NULL) {
 			print_state(r);
 			return err_new(ERR_UNAVAILABLE, "%s: %s; it tries again every minute",
@@ -154,7 +144,7 @@ struct err *encryption_store(struct settings_run *r, struct value *settings, str
 	for (size_t i = 0; i < r->masters.count; i++) {
 		struct settings_run probe = *r;
 
-		TRY(read_master(&probe, i));
+		TRY(settings_read(&probe, i));
 	}
 	value_set(r->a, settings, ENCRYPTION_SETTING, document);
 	TRY(settings_write(r));

@@ -119,12 +119,10 @@ static struct err *write_keys(struct rotation *r)
 
 /* ---- waiting ---- */
 
-/* A master of an earlier version follows only the CA of the Kubernetes API. */
 static bool has_followed(const struct rotation *r, const Tripod__V1__MemberStatus *master)
 {
 	return master != NULL && master->keys >= r->keys.generation &&
-	       (master->cas == cluster_keys_cas_id(&r->keys) ||
-		(master->cas == 0 && r->ca == KEYS_API_CA));
+	       master->cas == cluster_keys_cas_id(&r->keys);
 }
 
 /* It has only the CA of the peers, and a certificate of the one that signs. */
@@ -171,7 +169,7 @@ static struct err *wait_followed(struct rotation *r, bool nodes)
 			return find_api(r);
 	} while (wait_again(&w));
 	return err_new(ERR_TIMEOUT,
-		       "'%s' has not taken over the keys (it may run an earlier version): see its "
+		       "'%s' has not taken over the keys: see its "
 		       "log, and repeat this command",
 		       w.subject);
 }

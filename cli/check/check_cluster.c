@@ -16,7 +16,7 @@ static void check_offset(struct check *c, const struct master_status *m)
 	int64_t amount = max((offset < 0 ? -offset : offset) - m->half_trip_ms, (int64_t)0);
 	const enum finding_level level = health_rate_clock(amount);
 
-	if (m->answer->time_ms == 0) /* An older version, or the witness of this machine. */
+	if (m->answer->time_ms == 0) /* The witness of this machine. */
 		return;
 	check_add(c, level, "clock",
 		  level != FINDING_OK ? "synchronize the clocks of both machines" : "",

@@ -101,16 +101,13 @@ static bool check_server(struct check *c, const char *server)
 	scoped_err struct err *e = ask_server(c, server, NODE_TUNNEL_PATH, &reply);
 	const char *master;
 
-	if (e != NULL && e->code != ERR_FORBIDDEN) {
+	if (e != NULL) {
 		check_add(c, FINDING_WARNING, "tunnel", "start it, or check the network",
 			  "%s does not answer: %s", server, e->message);
 		return false;
 	}
 	master = value_get_cstr(&c->arena, &reply, "master");
-	if (e != NULL)
-		check_add(c, FINDING_ERROR, "tunnel", "upgrade that master",
-			  "%s runs a version without tunnels", server);
-	else if (value_true(value_get(&reply, "connected")))
+	if (value_true(value_get(&reply, "connected")))
 		check_add(c, FINDING_OK, "tunnel", "", "open to %s at %s", master, server);
 	else
 		check_add(c, FINDING_WARNING, "tunnel", "start the agent, or read its log",

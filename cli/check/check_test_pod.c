@@ -2,8 +2,7 @@
 /*
  * io: has the agent of this machine run its test pod, and waits for the report. [fields: unchecked]
  *
- * Only a container that cannot start is an error. A script may open the firewall after `join`, and an
- * agent of an earlier release has no test pod.
+ * Only a container that cannot start is an error. A script may open the firewall after `join`.
  */
 #include "api/machinery/tripod/test_pod.h"
 #include "cli/check/check.h"
@@ -49,7 +48,7 @@ void check_test_pod(struct check *c, uint64_t within_ms)
 	e = await_report(&a, c->agent->dir, within_ms, &report);
 	if (e != NULL)
 		check_add(c, FINDING_WARNING, "test pod",
-			  "run 'tripod check' as root, while an agent of this release runs",
+			  "run 'tripod check' as root, while the agent runs",
 			  "the agent gave no result: %s", e->message);
 	else
 		check_add(c, rate_outcome(value_get(&report, "outcome")), "test pod",

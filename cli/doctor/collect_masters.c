@@ -152,7 +152,6 @@ static struct err *ask_members(struct collection *c, const struct query *q, stru
 			  allowed_metrics(c->a, value_bytes(&jobs[2 * i].reply)));
 		value_set(c->a, asked[i], "settings",
 			  allowed_settings(c->a, value_get(state, "settings")));
-		/* A master of an earlier release has these only here. */
 		value_take(c->a, asked[i], value_get(state, "report"), "problems");
 		value_take(c->a, asked[i], value_get(state, "report"), "pending");
 		value_take(c->a, asked[i], value_get(state, "agents"), "notes");

@@ -125,9 +125,6 @@ static struct err *show_namespace(struct call *call, const char *ns)
 	e = await_report(call, &api, ns, &report);
 	if (e != NULL && e->code == ERR_FORBIDDEN)
 		return err_new(e->code, "you may list no objects in the namespace %s", ns);
-	if (e != NULL && e->code == ERR_NOT_FOUND)
-		return err_new(e->code,
-			       "the master's release has no findings by namespace: upgrade it");
 	if (e != NULL)
 		return err_copy(e);
 	json_numbers(&report);

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/cause/refusal_adapter.h"
 #include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
@@ -143,7 +142,6 @@ static struct err *request_as_witness(struct joiner *j, Tripod__V1__AdmitReply *
 	Tripod__V1__AdmitRequest request = TRIPOD__V1__ADMIT_REQUEST__INIT;
 	const struct pki_request names = { .common_name = j->setup.name };
 	scoped_buf csr = { 0 };
-	struct err *e;
 
 	TRY(dir_make(installation_config(&j->machine, "pki"), 0700));
 	TRY(pki_create_request(&names, installation_config(&j->machine, "pki/" WITNESS_KEY_FILE),
@@ -152,15 +150,8 @@ static struct err *request_as_witness(struct joiner *j, Tripod__V1__AdmitReply *
 	request.address = (char *)j->setup.address;
 	request.accepts_encryption = true;
 	request.witness_request = (ProtobufCBinaryData){ .data = csr.data, .len = csr.len };
-	e = request_grpc(&j->to, "/tripod.v1.Join/Admit", &request.base,
-			 &tripod__v1__admit_reply__descriptor, &j->machine.arena, ret);
-	if (e == NULL || !refusal_predates_witnesses(e))
-		return e;
-	err_free(e);
-	return err_new(ERR_CONFLICT,
-		       "%s runs a version that does not work with a witness: upgrade "
-		       "all masters first",
-		       j->host);
+	return request_grpc(&j->to, "/tripod.v1.Join/Admit", &request.base,
+			    &tripod__v1__admit_reply__descriptor, &j->machine.arena, ret);
 }
 
 static struct err *request_admission(struct joiner *j, Tripod__V1__AdmitReply **ret)

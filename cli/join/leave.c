@@ -97,12 +97,6 @@ static struct err *warn_of_claims(struct leaving *l, const struct config_agent *
 	e = request_grpc(&to, "/tripod.v1.Join/CheckLeave", &request.base,
 			 &tripod__v1__check_leave_reply__descriptor, a, &reply);
 	tls_unref(to.tls);
-	if (e != NULL && e->code == ERR_UNIMPLEMENTED) {
-		progress("warning: the masters' release cannot tell whether this machine has the "
-			 "last copy of a claim");
-		err_free(e);
-		return NULL;
-	}
 	TRY(e);
 	for (size_t i = 0; i < reply->n_local_claim; i++)
 		progress("warning: this machine has the last copy of the claim %s",

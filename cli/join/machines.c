@@ -28,8 +28,6 @@ static struct err *send_request(struct state_client *c, const Tripod__V1__Machin
 	struct err *e = state_client_retry(c, MAINTENANCE_PATH "Machines", &r->base, ELECTION_MS,
 					   &tripod__v1__machine_list__descriptor, a, ret);
 
-	if (e != NULL && e->code == ERR_UNIMPLEMENTED)
-		return err_wrap(e, "the masters' release lacks this command");
 	if (request_is_unanswered(e))
 		return err_wrap(e, "no master with a majority answers (a kubeconfig must name a "
 				   "working master, see 'tripod status'; only if the majority is "

@@ -99,10 +99,7 @@ static struct err *ask_node(struct images_run *r, struct images_node *n, const c
 
 	TRY(address_parse(arena_printf(r->a, "unix:%s", socket), &to.address));
 	if (access(socket, F_OK) != 0)
-		return err_new(
-			ERR_UNAVAILABLE,
-			"the agent does not run, or is of an earlier version: '%s' is missing",
-			socket);
+		return err_new(ERR_UNAVAILABLE, "the agent does not run: '%s' is missing", socket);
 	to.subject = arena_printf(r->a, "the %s on %s", r->action, n->name);
 	buf_printf(&path, "/%s/", r->action);
 	buf_add_escaped(&path, BYTES_STR(argument), "");

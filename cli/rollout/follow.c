@@ -27,9 +27,6 @@ static struct err *send_request(struct state_client *c, const ProtobufCMessage *
 		reply = &tripod__v1__upgrade_plan__descriptor;
 	}
 	e = state_client_retry(c, path, request, within_ms, reply, a, &ret->stored);
-	if (e != NULL && e->code == ERR_UNIMPLEMENTED)
-		return err_wrap(e, "the master at %s has an older Tripod: upgrade it there",
-				c->targets[c->current].address.text);
 	TRY(e);
 	ret->plan = rollout_decode(a, ret->stored);
 	return NULL;

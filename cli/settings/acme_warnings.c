@@ -73,7 +73,6 @@ static void warn_of_environment(const char *provider, const struct value *enviro
 	}
 }
 
-/* The table of an earlier release has no namespaces. */
 static void add_lost_hosts(struct arena *a, const struct acme_settings *settings,
 			   const struct value *secret, struct value *lost)
 {

@@ -235,8 +235,6 @@ struct document_entry document_find_key(struct arena *a, const struct value *cur
 	for (size_t i = 0; i < value_member_count(reports); i++) {
 		const struct value *report = &value_member_at(reports, i)->value, *last;
 
-		if (value_get(report, "keys") == NULL) /* An earlier release. */
-			continue;
 		entry.value = config_value_of(value_get(report, "keys"), k);
 		if (value_get(value_get(report, "file"), k->name) != NULL)
 			entry.source = SOURCE_FILE;

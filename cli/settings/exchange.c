@@ -19,8 +19,6 @@ struct err *settings_read(struct settings_run *r, size_t master)
 				    r->a, &r->state);
 	const char *name = r->masters.names[master];
 
-	if (e != NULL && e->code == ERR_NOT_FOUND)
-		e = err_wrap(e, "its release has no settings of the cluster; upgrade it first");
 	TRY(err_wrap(e, "%s", name));
 	json_numbers(&r->state);
 	if (value_get(&r->state, "settings") == NULL)
@@ -36,9 +34,7 @@ struct err *settings_read_history(struct settings_run *r, struct value *ret)
 	TRY(request_api(&r->masters.targets[0], "GET", CLUSTER_SETTINGS_PATH "?history=true", NULL,
 			r->a, &answer));
 	if (value_get(&answer, "history") == NULL)
-		return err_new(ERR_PRECONDITION,
-			       "%s keeps no history of the settings: upgrade it first",
-			       r->masters.names[0]);
+		return err_new(ERR_CORRUPT, "%s sent no history", r->masters.names[0]);
 	*ret = *value_get(&answer, "history");
 	json_numbers(ret);
 	return NULL;
@@ -172,12 +168,9 @@ struct err *settings_confirm(struct settings_run *r, bool waits_for_agents)
 		print_count(name, get_number(r, "agents.noted") - named, "have such notes too");
 		if (config_select(r->a, &r->before, CONFIG_AGENT, SCOPE_RESTART).len == 0)
 			continue;
-		r->pending |= waits_for_agents &&
-			      get_number(r, "agents.behind") + get_number(r, "agents.older") > 0;
+		r->pending |= waits_for_agents && get_number(r, "agents.behind") > 0;
 		print_count(name, get_number(r, "agents.behind"),
 			    "have not confirmed the settings yet");
-		print_count(name, get_number(r, "agents.older"),
-			    "ignore the settings until they are upgraded");
 	}
 	return problems == 0 ? NULL
 			     : err_new(ERR_UNAVAILABLE,

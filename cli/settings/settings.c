@@ -238,18 +238,6 @@ static bool print_changes(struct settings_run *r, const struct value *current,
 
 /* ---- changing ---- */
 
-static struct err *check_releases(struct settings_run *r)
-{
-	for (size_t i = 0; i < r->masters.count; i++) {
-		if (value_get(value_get(&r->reports, r->masters.names[i]), "keys") == NULL)
-			return err_new(
-				ERR_CONFLICT,
-				"%s takes configuration keys only from its file: upgrade it first",
-				r->masters.names[i]);
-	}
-	return NULL;
-}
-
 static struct value select_stored(struct arena *a, const struct value *document)
 {
 	struct value stored = value_copy_shallow(a, document);
@@ -278,14 +266,13 @@ static struct err *write_objects(struct settings_run *r, const struct value *cur
 	return NULL;
 }
 
-/* Completes `wanted` to what the cluster would hold. A release that ignores dryRun refuses the revision. */
+/* Completes `wanted` to what the cluster would hold. */
 static struct err *try_document(struct settings_run *r, const struct value *current,
 				struct value *wanted)
 {
 	struct value body, answer;
 	const struct value *stored;
 
-	TRY(check_releases(r));
 	TRY(document_reveal(r->a, wanted, current));
 	TRY(document_drop_file_keys(r->a, wanted, current, &r->reports));
 	body = OBJECT_OF(r->a, { "dryRun", value_bool(true) }, { "revision", value_int(-1) },
@@ -436,7 +423,7 @@ static struct err *set_setting(struct settings_run *r, struct value *settings, c
 		return write_objects(r, &current, &wanted, true)
 			       ?: store_and_tell(r, &current, &wanted);
 	if (key != NULL)
-		TRY(check_releases(r) ?: yaml_parse_config(r->a, BYTES_STR(args[1]), &v));
+		TRY(yaml_parse_config(r->a, BYTES_STR(args[1]), &v));
 	else
 		TRY(section_load(r->a, args[0], args[1], &v));
 	if (key != NULL)

@@ -175,10 +175,6 @@ static void judge_contact(struct judge *j, const struct value *node, const struc
 		judge_lost(j, name, m);
 	else if (code == NULL)
 		return;
-	else if (value_is(code, "NOT_FOUND"))
-		JUDGE(j, NodeNotExamined, SKIPPED, name,
-		      "the agent is too old to examine its machine and network",
-		      "upgrade it, or run 'tripod check' there");
 	else if (is_refused)
 		JUDGE(j, APIRefuses, ERROR, name, "the request to examine the machine was refused",
 		      "use an administrator's kubeconfig, and one command at a time", error);

@@ -60,8 +60,3 @@ bool refusal_is_of_master(const struct err *e)
 {
 	return e->code == ERR_FORBIDDEN && strstr(e->message, "/tripod.v1.State/") != NULL;
 }
-
-bool refusal_predates_witnesses(const struct err *e)
-{
-	return strstr(e->message, "the machine is neither a master nor a node") != NULL;
-}

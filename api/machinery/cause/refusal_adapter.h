@@ -17,9 +17,7 @@ bool refusal_names_policy(const char *message, const char *policy);
 /* What follows 'pods "web" is forbidden: ', or else the whole message. */
 const char *refusal_skip_subject(const char *message);
 
-/* Only a master, of whichever release, names the gRPC method that it forbids. */
+/* Only a master names the gRPC method that it forbids. */
 bool refusal_is_of_master(const struct err *e);
-/* The answer to a witness from a release that has none. */
-bool refusal_predates_witnesses(const struct err *e);
 
 #endif

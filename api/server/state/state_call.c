@@ -82,7 +82,7 @@ struct err *state_call_identify(struct api_request *r)
 	TRY(api_impersonate(r));
 	TRY(http_check_work(&work));
 	fairness_classify(r);
-	return flow_enter(r);
+	return audit_request_admit(r) ?: flow_enter(r);
 }
 
 struct err *state_call_authorize(struct api_request *r)

@@ -287,7 +287,6 @@ static const struct health_case cases[] = {
 	{ "status: {hasLeader: true, members: [{name: m, metrics: {tripod_store_disk_free_bytes: "
 	  "0}}]}",
 	  "warning disk space m" },
-	{ MACHINE("code: NOT_FOUND, error: x"), "skipped node a", "too old" },
 	{ MACHINE("code: FORBIDDEN, error: x"), "error API a" },
 	{ MACHINE("code: UNAVAILABLE, error: x, cause: TLSExpired"), "error certificate a" },
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 180}]"), "" },
