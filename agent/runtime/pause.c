@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: the first process (PID 1) of a process namespace that the containers of a pod share
- * (shareProcessNamespace). Also the only program of the image `pause` that `tripod up` provides. It
+ * (shareProcessNamespace). Also the only program of the image `pause` of a lab. It
  * reaps orphaned processes until it gets SIGTERM or SIGINT. It needs handlers for these, since the
  * kernel ignores unhandled signals for PID 1.
  *

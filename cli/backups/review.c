@@ -252,9 +252,8 @@ static struct err *label_saved_claim(struct reviewer *r, const char *repository)
 void restore_review_advise(size_t unverified)
 {
 	if (unverified > 0)
-		printf("The data of volumes is not restored yet (claims with backups: %zu). When "
-		       "the\n"
-		       "nodes are ready and those of lost machines are deleted, run:\n\n"
+		printf("The data of volumes is not restored yet (claims with backups: %zu). When\n"
+		       "the nodes are ready and those of lost machines are deleted, run:\n\n"
 		       "  tripod volumes restore --lost\n\n",
 		       unverified);
 }

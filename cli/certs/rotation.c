@@ -252,8 +252,8 @@ static struct err *drop_ca(struct rotation *r)
 			       "the old CA stays trusted, since it is still in use:\n"
 			       "%sRepeat this command later, or drop it with --force",
 			       users);
-	TRY(revoke_join_tokens(
-		r)); /* A repeated command would not come back here after the write. */
+	/* A repeated command would not come back here after the write. */
+	TRY(revoke_join_tokens(r));
 	cluster_keys_drop_ca(r->a, &r->keys, r->ca);
 	TRY(write_keys(r));
 	TRY(wait_followed(r, false));

@@ -11,7 +11,7 @@
 #include "daemon/config/config_agent.h"
 
 #define CONFIG_MASTERS_MAX       7
-#define CLUSTER_FILE_MASTERS_MAX 5 /* Of a cluster of `tripod up`. */
+#define CLUSTER_FILE_MASTERS_MAX 5 /* Of a lab. */
 
 struct config_master {
 	const char *name;

@@ -16,7 +16,7 @@ int64_t key_files_generation(const char *pki);
 /*
  * Replaces the files, unless they have this generation or a later one. A process that is killed in
  * between leaves a directory with which a master works, and the call can be repeated. The masters of
- * `tripod up` share a directory: one of them writes, and the others wait until it has finished.
+ * a lab share a directory: one of them writes, and the others wait until it has finished.
  */
 struct err *key_files_write(const char *pki, const struct cluster_keys *k) MUST_CHECK;
 /* Takes the CAs that a set of an earlier version lacks from the files. */

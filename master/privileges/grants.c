@@ -42,7 +42,10 @@ static bool may_read(const struct grants *g, const char *path)
 	       value_list_has(&g->files, BYTES_STR(path));
 }
 
-/* Not any file there: `tripod pki` adds a kubeconfig, which can name a program for kubectl to run. */
+/*
+ * Not any file there: `tripod certs init` adds a kubeconfig, which can name a program for kubectl
+ * to run.
+ */
 static bool may_replace(const struct grants *g, const char *path)
 {
 	const char *name = grants_path_below(path, g->config.pki);

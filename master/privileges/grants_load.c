@@ -10,7 +10,7 @@
 #include "daemon/config/config_file.h"
 #include "master/privileges/grants.h"
 
-/* An agent, `tripod init` and `tripod up` put their files there by default. */
+/* An agent, `tripod init` and `tripod lab up` put their files there by default. */
 #define SHARED_DIR "/var/lib/tripod"
 
 static void add_path(struct arena *a, struct value *list, const char *path)

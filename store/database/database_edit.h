@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The keys of a store's database, for a process that runs no store: `tripod import` and `export`.
+ * The keys of a store's database, for a process that runs no store: `tripod cluster import` and
+ * `export`.
  * No call keeps more than one value in memory. All block, and must not be made on a loop's thread.
  * `pki` is the directory with the keys of an encrypted database.
  */

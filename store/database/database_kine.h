@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The SQLite database in which k3s keeps its objects through kine, for `tripod import`. Blocks. */
+/*
+ * The SQLite database in which k3s keeps its objects through kine, for `tripod cluster import`.
+ * Blocks.
+ */
 #ifndef STORE_DATABASE_DATABASE_KINE_H
 #define STORE_DATABASE_DATABASE_KINE_H
 
