@@ -316,6 +316,40 @@ static struct value list_members(struct cluster *c)
 	return members;
 }
 
+/* What the options ask of the keys that only a new master's file gets. [fields: unchecked] */
+static struct value list_fixed_keys(struct cluster *c, const struct up_tuning *tuning)
+{
+	struct value fixed = settings_seed_for_files(&c->arena, &tuning->seed);
+
+	if (tuning->no_encryption)
+		value_set(&c->arena, &fixed, "encryptSecrets", value_bool(false));
+	return fixed;
+}
+
+static struct err *check_fixed_keys(struct cluster *c, const struct up_tuning *tuning)
+{
+	const char *path = cluster_path(c, "conf/master-1.json");
+	const struct value fixed = list_fixed_keys(c, tuning);
+	struct value file;
+
+	if (value_member_count(&fixed) == 0 || !config_file_exists(path))
+		return NULL;
+	TRY(config_file_read(&c->arena, path, &file));
+	json_numbers(&file);
+	for (size_t i = 0; i < value_member_count(&fixed); i++) {
+		const struct member *m = value_member_at(&fixed, i);
+		const struct config_key *k = config_key_find(member_key(m));
+		const struct value usual = config_key_default(k);
+
+		if (!value_equal(&c->arena, &m->value, value_get(&file, k->name) ?: &usual))
+			return err_new(ERR_CONFLICT,
+				       "this cluster was created with another value of '%s', which "
+				       "'--no-encryption' and '--settings' set only for a new one",
+				       k->name);
+	}
+	return NULL;
+}
+
 /* [fields: unchecked] */
 static struct err *write_master_config(struct cluster *c, const struct topology_node *n,
 				       const char *pod_range, const struct up_tuning *tuning,
@@ -339,13 +373,11 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 	set_duration(c, &options, "eventTTL", tuning->event_ttl_ms);
 	set_number(c, &options, "quotaBytes", tuning->quota_bytes);
 	if (!config_file_exists(cluster_path(c, "conf/%s.json", n->name))) {
-		const struct value fixed = settings_seed_for_files(&c->arena, &tuning->seed);
+		const struct value fixed = list_fixed_keys(c, tuning);
 
 		for (size_t i = 0; i < value_member_count(&fixed); i++)
 			value_set_key(&c->arena, &config, member_key(value_member_at(&fixed, i)),
 				      value_member_at(&fixed, i)->value);
-		if (tuning->no_encryption)
-			value_set(&c->arena, &config, "encryptSecrets", value_bool(false));
 	}
 	if (tuning->store_only)
 		value_set(&c->arena, &options, "storeOnly", value_bool(true));
@@ -665,6 +697,7 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 	bool changed[TOPOLOGY_NODES_MAX] = { false };
 	const char *pod_range;
 
+	TRY(check_fixed_keys(c, tuning));
 	TRY(plan_and_build_fabric(c, size));
 	TRY(dir_make(cluster_path(c, "run"), 0755));
 	TRY(dir_make(cluster_path(c, "log"), 0755));

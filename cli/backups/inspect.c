@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -130,6 +131,13 @@ static struct err *list_series(struct inspection *in, const struct backup_series
 
 struct err *backup_list(struct backup_call *c)
 {
+	struct stat st;
+
+	if (c->source.key_file != NULL &&
+	    (s3_is_url(c->argument) || (stat(c->argument, &st) == 0 && S_ISDIR(st.st_mode))))
+		return err_new(ERR_BAD_REQUEST,
+			       "option '--key-file' has no effect: a directory or bucket is listed "
+			       "without a key; 'tripod backup verify' checks the key");
 	return inspect_sources(&(struct inspection){ c, list_series, begin_list,
 						     .table = { .styles = "..?.>>", .gap = 1 } });
 }

@@ -150,6 +150,8 @@ static struct err *check_options(const struct move *m)
 			       "option '--node' works only on a master, and without --local");
 	if (m->witness != NULL && m->master.name == NULL)
 		return err_new(ERR_BAD_REQUEST, "option '--witness' has no effect on a node");
+	if (m->virtual_ip != NULL && (m->master.name == NULL || m->master.self->witness))
+		return err_new(ERR_BAD_REQUEST, "option '--virtual-ip' works only on a master");
 	return NULL;
 }
 
