@@ -117,6 +117,7 @@ $(ingress_lua_c): agent/network/ingress/%_lua.c: agent/network/ingress/%.lua
 check_PROGRAMS += tests/unit/agent/check-ingress
 tests_unit_agent_check_ingress_CPPFLAGS = $(agent_network_ingress_libingress_a_CPPFLAGS)
 tests_unit_agent_check_ingress_SOURCES = \
+	tests/unit/agent/ingress/backends.c \
 	tests/unit/agent/ingress/digests.c \
 	tests/unit/agent/ingress/digests.h \
 	tests/unit/agent/ingress/gateway.c \

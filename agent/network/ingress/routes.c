@@ -147,7 +147,7 @@ static enum ingress_protocol choose_protocol(const struct ingress_row *row,
 		return row->options.protocol;
 	if (service->spec->as_backend->has_protocol)
 		return service->spec->as_backend->protocol;
-	if (is_https_port(services_find_tcp_port(service->spec, port)))
+	if (!row->ignores_https_ports && is_https_port(services_find_tcp_port(service->spec, port)))
 		return INGRESS_HTTPS;
 	return INGRESS_HTTP;
 }

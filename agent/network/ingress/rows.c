@@ -17,8 +17,12 @@
 #define PATH_BYTES     128 /* Count as one path. */
 #define NAMES_PER_PATH 8   /* Hosts and options that count as one path. */
 
+/* A retired switch: see "Former configuration keys" in docs/reference/versions.md. */
+#define DETECT_HTTPS "tripod.io/detect-https-ports"
+
 struct ingress_class {
 	bool ours, seen;
+	bool ignores_https_ports;
 	bool redirects;   /* To HTTPS, by default. */
 	char *namespaces; /* Owned; see ingress_namespaces_read. */
 	uint32_t name_len;
@@ -240,6 +244,8 @@ void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_
 		    value_cstr(&a, metadata_annotation(ingress_class, INGRESS_SSL_REDIRECT)),
 		    &c->redirects) != NULL)
 		c->redirects = true;
+	c->ignores_https_ports =
+		value_is(metadata_annotation(ingress_class, DETECT_HTTPS), "false");
 	memcpy(c->name, name.data, name.len);
 	ingress_rows_remove_class(r, name);
 	map_set(&r->classes, BYTES(c->name, c->name_len), c);
@@ -324,6 +330,7 @@ static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
 	row->redirects = row->options.inherits_redirect
 				 ? ingress_class == NULL || ingress_class->redirects
 				 : row->options.wants_redirect;
+	row->ignores_https_ports = ingress_class != NULL && ingress_class->ignores_https_ports;
 	row->class_namespaces = ingress_class == NULL ? NULL : ingress_class->namespaces;
 	return is_ours(r, row);
 }
