@@ -11,6 +11,7 @@
 
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/node_tunnel.h"
+#include "api/server/hold.h"
 #include "api/server/proxy/node_proxy.h"
 #include "api/server/verbs/verbs.h"
 
@@ -122,6 +123,10 @@ struct err *proxy_target_find(struct api_request *r, struct proxy_target *ret)
 	struct value pod;
 
 	*ret = (struct proxy_target){ 0 };
+	/* The nodes are still those of the original cluster, and trust this one's certificate. */
+	if (hold_read(api_store(r->server)) != HOLD_NONE)
+		return err_new(ERR_CONFLICT, "the cluster is held, and reaches no node or pod: see "
+					     "'tripod cluster release'");
 	if (strcmp(r->at.subresource, "proxy") == 0) {
 		struct bytes all = r->x->path;
 		size_t before = node_location_prefix(all, r->at.ns[0] != '\0');
