@@ -188,6 +188,7 @@ master_libmaster_a_SOURCES = \
 	master/settings/follower.h \
 	master/settings/migration.c \
 	master/settings/migration.h \
+	master/settings/migration_access.c \
 	master/settings/migration_step.c \
 	master/settings/tuning.c \
 	master/settings/tuning.h \

@@ -309,6 +309,8 @@ api_server_libstrategy_a_SOURCES = \
 	api/server/policy/types.c \
 	api/server/admission/limit_ranger.c \
 	api/server/admission/pod_security.c \
+	api/server/admission/colleagues.c \
+	api/server/admission/colleagues.h \
 	api/server/admission/pod_security_checks.c \
 	api/server/admission/settings.c \
 	api/server/admission/pod_security_checks.h \

@@ -16,16 +16,14 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/own_names.h"
-#include "api/server/admission/pod_security_checks.h"
+#include "api/server/admission/colleagues.h"
 #include "base/cause/cause.h"
 #include "base/stable_hash.h"
 #include "cli/grammar/confirm.h"
 #include "daemon/client/terminal.h"
 
 #define NAMESPACES     "/api/v1/namespaces"
-#define USER_LABEL     "tripod.io/user"
 #define TEAM_LABEL     "tripod.io/created-for"
-#define ENFORCE_LABEL  "pod-security.kubernetes.io/enforce"
 #define DEFAULT_ROLE   "edit"
 #define BINDING_PREFIX "tripod-user-"
 #define READABLE_MAX   40 /* Of a user's name in the value of a label, beside the hash. */
@@ -89,40 +87,25 @@ static struct err *test_pod_security(const struct account *c, const char *ns, bo
 /* The first pod or template that the level baseline would refuse, as "KIND/NAME (why)"; or NULL. */
 static struct err *find_privileged(const struct account *c, const char *ns, const char **ret)
 {
-	static const struct {
-		const char *group, *resource, *template;
-	} kinds[] = {
-		{ "apis/apps", "deployments", "spec.template" },
-		{ "apis/apps", "statefulsets", "spec.template" },
-		{ "apis/apps", "daemonsets", "spec.template" },
-		{ "apis/batch", "cronjobs", "spec.jobTemplate.spec.template" },
-		{ "apis/batch", "jobs", "spec.template" },
-		{ "api", "replicationcontrollers", "spec.template" },
-		{ "api", "pods", NULL },
-	};
-
 	*ret = NULL;
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+	for (size_t i = 0; i < colleague_workload_count; i++) {
+		const struct colleague_workload *kind = &colleague_workloads[i];
 		scoped_arena a = { 0 };
 		struct value list;
 
 		TRY(request_api(c->api, "GET",
-				arena_printf(&a, "/%s/v1/namespaces/%s/%s", kinds[i].group, ns,
-					     kinds[i].resource),
+				arena_printf(&a, "/api%s%s/v1/namespaces/%s/%s",
+					     kind->group[0] != '\0' ? "s/" : "", kind->group, ns,
+					     kind->resource),
 				NULL, &a, &list));
 		json_numbers(&list);
 		VALUE_FOR(item, value_get(&list, "items")) {
-			const struct value *pod = kinds[i].template != NULL
-							  ? value_path(item, kinds[i].template)
-							  : item;
-			struct pod_security_findings found = { &a };
+			const char *reasons = colleague_find_privileges(&a, kind, item);
 
-			pod_security_check(POD_SECURITY_BASELINE, -1, value_get(pod, "metadata"),
-					   value_get(pod, "spec"), &found);
-			if (found.reasons[0] == '\0')
+			if (reasons[0] == '\0')
 				continue;
-			*ret = arena_printf(c->a, "%s/%s (%s)", kinds[i].resource,
-					    metadata_name(&a, item), found.reasons);
+			*ret = arena_printf(c->a, "%s/%s (%s)", kind->resource,
+					    metadata_name(&a, item), reasons);
 			return NULL;
 		}
 	}
@@ -142,8 +125,10 @@ static struct err *restrict_namespace(const struct account *c, const struct valu
 
 	TRY(test_pod_security(c, ns, &is_enforced));
 	TRY(find_privileged(c, ns, &workload));
-	if (!is_enforced && workload == NULL && metadata_label(stored, ENFORCE_LABEL) == NULL) {
-		struct value patch = make_labeled(c->a, ns, ENFORCE_LABEL, "baseline"), answer;
+	if (!is_enforced && workload == NULL &&
+	    metadata_label(stored, COLLEAGUE_LEVEL_LABEL) == NULL) {
+		struct value patch = make_labeled(c->a, ns, COLLEAGUE_LEVEL_LABEL, "baseline"),
+			     answer;
 
 		TRY(request_api(c->api, "PATCH", arena_printf(c->a, NAMESPACES "/%s", ns), &patch,
 				c->a, &answer));
@@ -153,11 +138,9 @@ static struct err *restrict_namespace(const struct account *c, const struct valu
 	if (workload != NULL)
 		*ret_danger = arena_printf(c->a, "it has %s", terminal_printable(c->a, workload));
 	else
-		*ret_danger =
-			is_enforced
-				? NULL
-				: "Pod Security does not restrict it (see its label " ENFORCE_LABEL
-				  ")";
+		*ret_danger = is_enforced ? NULL
+					  : "Pod Security does not restrict it (see its "
+					    "label " COLLEAGUE_LEVEL_LABEL ")";
 	return NULL;
 }
 
@@ -188,8 +171,8 @@ static struct err *prepare_namespace(const struct call *call, const struct accou
 
 static struct err *prepare_account(const struct account *c)
 {
-	const struct value home = make_labeled(c->a, c->ns, ENFORCE_LABEL, "restricted");
-	const struct value account = make_labeled(c->a, c->name, USER_LABEL, c->name);
+	const struct value home = make_labeled(c->a, c->ns, COLLEAGUE_LEVEL_LABEL, "restricted");
+	const struct value account = make_labeled(c->a, c->name, COLLEAGUE_LABEL, c->name);
 	struct value stored;
 
 	TRY(account_create_once(c, NAMESPACES, &home, &stored));
@@ -221,13 +204,13 @@ static struct err *bind_role(const struct account *c, const struct colleague *wh
 	const char *bindings = arena_printf(a, ACCOUNT_RBAC "/namespaces/%s/rolebindings", who->ns);
 	const char *name = arena_printf(a, BINDING_PREFIX "%s", c->name);
 	const char *path = arena_printf(a, "%s/%s", bindings, name);
-	struct value binding = make_labeled(a, name, USER_LABEL, c->name), stored;
+	struct value binding = make_labeled(a, name, COLLEAGUE_LABEL, c->name), stored;
 
 	account_fill_binding(c, who->role, &binding);
 	value_append(a, value_need_list(a, &binding, "subjects"),
 		     OBJECT_OF(a, { "kind", value_str("User") }, { "name", value_str(who->user) }));
 	TRY(account_create_once(c, bindings, &binding, &stored));
-	if (!value_is(metadata_label(&stored, USER_LABEL), c->name))
+	if (!value_is(metadata_label(&stored, COLLEAGUE_LABEL), c->name))
 		return err_new(ERR_CONFLICT,
 			       "the RoleBinding %s exists, and is not from this command", name);
 	if (value_is(value_path(&stored, "roleRef.name"), who->role))
@@ -263,6 +246,6 @@ struct err *colleague_admit(const struct call *call, const struct request_target
 	if (strcmp(c->role, "cluster-admin") == 0)
 		progress("warning: this role may remove the Pod Security level of the namespace, "
 			 "and so become root on a node; the role admin may not");
-	c->selector = arena_printf(a, USER_LABEL "=%s", account.name);
+	c->selector = arena_printf(a, COLLEAGUE_LABEL "=%s", account.name);
 	return account_issue_token(&account, c->ttl_s, &c->token);
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: findings about the rights of pods: bindings that miss their role or their service account, and
- * requests that the masters keep refusing. Only accounts that pods use count. [fields: unchecked]
+ * requests that the masters keep refusing. Only accounts that pods use count. Also colleagues who
+ * can start privileged pods. [fields: unchecked]
  */
+#include "api/server/admission/colleagues.h"
 #include "health/judge.h"
 #include "health/workloads/kubernetes_adapter.h"
 
@@ -236,8 +238,44 @@ static void judge_bindings(struct judge *j, const char *resource, const struct v
 	}
 }
 
+/* ---- colleagues ---- */
+
+/* The facts hide these values, so any of them counts as the administrator's choice. */
+static bool has_chosen_pod_security(const struct judge *j)
+{
+	VALUE_FOR(m, value_path(j->facts, "status.members"))
+		if (value_path(m, "settings.podSecurity") != NULL ||
+		    value_path(m, "settings.admission") != NULL)
+			return true;
+	return false;
+}
+
+static void judge_colleagues(struct judge *j)
+{
+	JUDGE_FOR(binding, j, "rolebindings") {
+		const char *name = metadata_namespace(j->a, binding);
+		const struct value *ns;
+
+		if (!colleague_may_start_pods(binding))
+			continue;
+		ns = judge_find(j, "namespaces", "", name);
+		if (ns == NULL || metadata_label(ns, COLLEAGUE_LEVEL_LABEL) != NULL)
+			continue;
+		JUDGE(j, ColleagueUnrestricted, WARNING, health_name_object(j->a, binding),
+		      "its user can become root on a node, since the namespace has no Pod Security "
+		      "level",
+		      arena_printf(j->a,
+				   "move privileged workloads elsewhere, and run 'kubectl label "
+				   "namespace %s " COLLEAGUE_LEVEL_LABEL
+				   "=baseline', or allow them with the level privileged",
+				   name));
+	}
+}
+
 void judge_access(struct judge *j)
 {
+	if (!has_chosen_pod_security(j))
+		judge_colleagues(j);
 	if (judge_knows_all_pods(j) && judge_list(j, "rolebindings") != NULL &&
 	    judge_list(j, "clusterrolebindings") != NULL) {
 		const struct value unbound = index_unbound(j);

@@ -34,6 +34,7 @@ struct migration {
 	struct store_status status;
 	struct value recorded;
 	int64_t recorded_revision;
+	struct commit commit;
 };
 
 static bool has_key(struct store *store, const char *key)
@@ -91,28 +92,27 @@ static struct err *write_migration(struct migration *m, const struct migration_p
 	const struct value record = defaults_record(m->a, file, &m->recorded);
 	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
 	struct value objects = value_list();
-	struct commit commit;
+	struct commit *commit = &m->commit;
 
-	commit_init(&commit);
-	commit_expect_revision(m->a, &commit, CLUSTER_DEFAULTS_KEY, m->recorded_revision);
+	commit_expect_revision(m->a, commit, CLUSTER_DEFAULTS_KEY, m->recorded_revision);
 	if (plan->writes_record)
-		commit_put(m->a, &commit, CLUSTER_DEFAULTS_KEY,
+		commit_put(m->a, commit, CLUSTER_DEFAULTS_KEY,
 			   BYTES_STR(arena_json_text(m->a, &record)));
 	if (plan->creates_ingress_class) {
-		commit_expect_absent(m->a, &commit, KEYS_INGRESS_CLASSES INGRESS_CLASS);
+		commit_expect_absent(m->a, commit, KEYS_INGRESS_CLASSES INGRESS_CLASS);
 		defaults_add_ingress_class(m->a, &objects);
 	}
 	if (plan->creates_backups) {
-		commit_expect_absent(m->a, &commit, BACKUP_KEY);
+		commit_expect_absent(m->a, commit, BACKUP_KEY);
 		TRY(defaults_add_backups(m->a, file, &objects));
 	}
-	bootstrap_create_objects(m->a, &commit, &objects, system_wall_ms());
+	bootstrap_create_objects(m->a, commit, &objects, system_wall_ms());
 	if (plan->deletes_autopilot_binding)
-		commit_delete(m->a, &commit, AUTOPILOT_BINDING);
+		commit_delete(m->a, commit, AUTOPILOT_BINDING);
 	if (plan->deletes_network_binding)
-		commit_delete(m->a, &commit, NETWORK_BINDING);
+		commit_delete(m->a, commit, NETWORK_BINDING);
 	command.body_case = TRIPOD__LOG__COMMAND__BODY_TXN;
-	command.txn = &commit.txn;
+	command.txn = &commit->txn;
 	command.leader_term = m->status.term;
 	log_info("migrating the store to the defaults of this release");
 	return blocking_write(m->store, loop, &command);
@@ -125,10 +125,13 @@ void migration_run(struct store *store, struct loop *loop, const struct config *
 	struct migration m = { store, &a };
 	struct migration_plan plan;
 
+	commit_init(&m.commit);
 	urcu_memb_register_thread();
 	plan = plan_migration(&m);
+	if (plan.writes_record)
+		e = migration_end_access(store, &a, &m.commit);
 	urcu_memb_unregister_thread();
-	if (plan.writes_record || plan.deletes_network_binding)
+	if (e == NULL && (plan.writes_record || plan.deletes_network_binding))
 		e = write_migration(&m, &plan, loop, file);
 	if (e != NULL)
 		log_warn("cannot migrate the store yet", LOG_ERR(e));

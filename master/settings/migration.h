@@ -28,6 +28,11 @@ struct migration_plan {
 };
 struct migration_plan migration_step(const struct migration_facts *f);
 
+struct commit;
+/* With RCU, once the settings are applied. Adds the steps of migration_access.c to the transaction. */
+struct err *migration_end_access(struct store *store, struct arena *a,
+				 struct commit *commit) MUST_CHECK;
+
 /* On the main thread, whenever it wakes. `loop` gets the store's answer. Logs errors. */
 void migration_run(struct store *store, struct loop *loop, const struct config *file);
 

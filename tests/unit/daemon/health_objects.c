@@ -51,6 +51,10 @@
 			"clusterrolebindings: [{metadata: {name: b, creationTimestamp: " OLD       \
 			"}, roleRef: {name: " role                                                 \
 			"}, subjects: [{kind: ServiceAccount, name: k, namespace: " ns "}]}]")
+#define COLLEAGUE(label, role, level)                                                              \
+	OBJECTS("namespaces: [{metadata: {name: s, labels: {" level "}}}], rolebindings: [{"       \
+		"metadata: {namespace: s, name: b, labels: {" label ": anna}}, roleRef: {kind: "   \
+		"ClusterRole, name: " role "}}]")
 #define EGRESS(rules)                                                                              \
 	OBJECTS(POD("", "") ", namespaces: [], networkpolicies: [{" META(                          \
 		OLD) "spec: {policyTypes: [Egress], egress: [" rules "]}}]")
@@ -80,6 +84,10 @@ static const struct health_case pods[] = {
 	{ PINNED("affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {}}}",
 		 ""),
 	  "warning node a; warning pod s/x", "if it is meant for a," },
+	{ COLLEAGUE("tripod.io/user", "edit", ""), "warning RBAC s/b", "can become root" },
+	{ COLLEAGUE("tripod.io/user", "edit", "pod-security.kubernetes.io/enforce: baseline"), "" },
+	{ COLLEAGUE("tripod.io/user", "view", ""), "" },
+	{ COLLEAGUE("other", "edit", ""), "" },
 	{ BINDING("s", "r"), "" },
 	{ BINDING("s", "gone"), "warning RBAC b", "does not exist" },
 	{ BINDING("default", "r"), "warning RBAC b", "is in s" },
