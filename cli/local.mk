@@ -60,6 +60,8 @@ cli_libcli_a_SOURCES = \
 	cli/client/etcd_lock.h \
 	cli/client/find.c \
 	cli/client/find.h \
+	cli/client/held.c \
+	cli/client/held.h \
 	cli/client/rights.c \
 	cli/client/rights.h \
 	cli/client/state_client.c \

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: the first process (PID 1) of a process namespace that the containers of a pod share
- * (shareProcessNamespace). Also the only program of the image `pause` of a lab. It
- * reaps orphaned processes until it gets SIGTERM or SIGINT. It needs handlers for these, since the
- * kernel ignores unhandled signals for PID 1.
+ * (shareProcessNamespace). Also the only program of the image `pause` of a lab. It reaps orphaned
+ * processes until it gets SIGTERM or SIGINT. It needs handlers for these, since the kernel
+ * ignores unhandled signals for PID 1.
  *
  * With the argument "sandbox" it is a child of the agent instead of a container, and visible to the
  * pod's containers. It gives up its root directory and privileges first, so that they cannot reach

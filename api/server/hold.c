@@ -2,14 +2,18 @@
 /* io: see hold.h. A value that this version does not know is the strictest hold. */
 #include "api/server/hold.h"
 
+enum hold hold_parse(struct bytes name)
+{
+	if (name.len == 0)
+		return HOLD_NONE;
+	return bytes_eq_str(name, HOLD_AFTER_IMPORT) ? HOLD_IMPORT : HOLD_RESTORE;
+}
+
 enum hold hold_read(struct store *store)
 {
 	struct store_kv *kv = store_get_now(store, BYTES_STR(HOLD_KEY), NULL);
-	enum hold hold = HOLD_NONE;
+	const enum hold hold = kv != NULL ? hold_parse(store_kv_value(kv)) : HOLD_NONE;
 
-	if (kv != NULL && kv->value_len > 0)
-		hold = bytes_eq_str(store_kv_value(kv), HOLD_AFTER_IMPORT) ? HOLD_IMPORT
-									   : HOLD_RESTORE;
 	store_kv_unref(kv);
 	return hold;
 }

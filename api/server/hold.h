@@ -22,5 +22,6 @@ enum hold {
 /* Any thread with RCU. */
 enum hold hold_read(struct store *store);
 const char *hold_name(enum hold hold); /* The value of the key. */
+enum hold hold_parse(struct bytes name);
 
 #endif

@@ -10,6 +10,7 @@
 #include "api/machinery/input/kubeconfig.h"
 #include "cli/access/account.h"
 #include "cli/client/find.h"
+#include "cli/client/held.h"
 #include "cli/output/listing.h"
 #include "daemon/client/terminal.h"
 #include "daemon/identity.h"
@@ -48,7 +49,7 @@ static struct err *print_new_token(struct call *call, struct masters *m)
 
 	for (char *colon = strchr(name, ':'); colon != NULL; colon = strchr(colon, ':'))
 		*colon = '.';
-	TRY(masters_open_api(m, &api));
+	TRY(held_open_api(m, &api));
 	TRY(prepare_account(&account, role));
 	TRY(account_issue_token(&account, call_seconds(call, "ttl"), &token));
 	url = account_dashboard_url(a, m->server, "");

@@ -13,6 +13,7 @@
 #include "api/machinery/timestamp.h"
 #include "cli/access/colleague.h"
 #include "cli/client/find.h"
+#include "cli/client/held.h"
 #include "cli/output/listing.h"
 #include "daemon/identity.h"
 #include "net/tls/pki.h"
@@ -216,7 +217,7 @@ struct err *run_user_create(struct call *call)
 					  call_text(call, "cluster-role"), o.ttl_s };
 	TRY(check_output(&o, call, out));
 	TRY(masters_find(call, &m));
-	TRY(masters_open_api(&m, &o.api));
+	TRY(held_open_api(&m, &o.api));
 	TRY(split_groups(&o, arena_strdup(a, call_text(call, "group") ?: "")));
 	o.request = (struct pki_request){ name, o.groups, .client = true,
 					  .not_after_s = system_wall_s() + o.ttl_s };

@@ -2,7 +2,8 @@
 /*
  * wiring: `tripod cluster release` ends the hold after an import or a restore (api/server/hold.h).
  *
- *   after a restore: look for the old masters -> end the hold -> start this machine's agent
+ *   after a restore: look for the old masters -> put the virtual IP into admin.conf
+ *   always:          end the hold -> start this machine's agent
  *
  * The command can be repeated: without a hold it only starts the agent.
  */
@@ -15,6 +16,7 @@
 #include "cli/grammar/confirm.h"
 #include "cli/join/setup.h"
 #include "daemon/address/identify.h"
+#include "daemon/address/rewrite.h"
 #include "daemon/client/terminal.h"
 #include "daemon/config/config_file.h"
 
@@ -63,6 +65,16 @@ static struct err *confirm_takeover(const struct call *call, const struct master
 				   name, found_at));
 }
 
+/* `init` has written it as for a master without a virtual IP. */
+static struct err *adopt_virtual_ip(struct arena *a, const char *master_file)
+{
+	struct value config, held;
+
+	TRY(config_file_read(a, master_file, &config));
+	held = value_copy_shallow(a, &config);
+	return value_remove(&held, "virtualIP") ? rewrite_kubeconfig(a, &held, &config) : NULL;
+}
+
 /* `init` leaves the agent of a held cluster stopped. A test cluster has no such file. */
 static struct err *start_own_agent(struct arena *a, const char *master_file)
 {
@@ -95,8 +107,10 @@ struct err *run_release(struct call *call)
 	if (status->self == NULL)
 		return err_new(ERR_UNAVAILABLE, "this master has not joined its cluster yet");
 	hold = status->self->hold;
-	if (strcmp(hold, HOLD_AFTER_RESTORE) == 0)
+	if (strcmp(hold, HOLD_AFTER_RESTORE) == 0) {
 		TRY(confirm_takeover(call, &m, &api, &has_moved));
+		TRY(adopt_virtual_ip(call->a, m.file));
+	}
 	if (hold[0] != '\0')
 		TRY(request_api(&api, "POST", CLUSTER_SETTINGS_PATH, &body, call->a, &answer));
 	if (has_moved)

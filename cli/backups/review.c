@@ -13,6 +13,7 @@
 #include "api/machinery/tripod/replicated.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/settings/encryption.h"
+#include "api/server/settings/table.h"
 #include "base/os/system_clock.h"
 #include "master/backup/settings.h"
 #include "store/encryption/vault.h"
@@ -104,6 +105,7 @@ static struct err *keep_recovery_key(struct reviewer *r)
 	const struct restore_review *o = r->options;
 	struct backup_settings settings;
 	struct recovery_key own;
+	struct bytes defaults;
 	struct value secret;
 	scoped_err struct err *e = recovery_key_load(o->pki, &own);
 
@@ -112,7 +114,9 @@ static struct err *keep_recovery_key(struct reviewer *r)
 	TRY(read_object(r, r->a, key, &secret));
 	if (!backup_settings_unseal_by_key(r->a, &o->source->key, &secret, &settings))
 		e = backup_settings_unseal(r->a, o->pki, &secret, &settings);
-	if (e != NULL || settings.off)
+	TRY(database_edit_get(r->store, CLUSTER_DEFAULTS_KEY, r->a, &defaults));
+	/* The migration turns backups on in a cluster that has neither. */
+	if (e == NULL ? settings.off : defaults.len > 0 || secret.type != VALUE_NULL)
 		progress("warning: the restored cluster takes no scheduled backups (see 'tripod "
 			 "backup configure')");
 	if (e != NULL || bytes_eq(recovery_key_bytes(&own), recovery_key_bytes(&settings.key)))

@@ -8,6 +8,7 @@
  */
 #include <unistd.h>
 
+#include "cli/client/held.h"
 #include "cli/host/options.h"
 #include "cli/join/announce.h"
 #include "daemon/address/identify.h"
@@ -385,6 +386,16 @@ static struct err *write_files(struct move *m)
 	return address_source_write(m->master_path, &m->source);
 }
 
+/* The agent of a held cluster would never become ready. `tripod cluster release` starts it. */
+static bool shall_start(struct move *m, enum installation_daemon d)
+{
+	enum hold hold = HOLD_NONE;
+
+	if (d == INSTALLATION_AGENT)
+		err_free(held_ask_installed(&m->machine, &hold));
+	return installation_has(&m->machine, d) && hold == HOLD_NONE;
+}
+
 /* Starts both, also if the first one does not get ready. */
 static struct err *start_daemons(struct move *m)
 {
@@ -394,9 +405,7 @@ static struct err *start_daemons(struct move *m)
 	if (m->silent_count > 0)
 		m->machine.ready_s = BRIEF_WAIT_S;
 	for (enum installation_daemon d = 0; d < INSTALLATION_DAEMONS; d++) {
-		struct err *e = installation_has(&m->machine, d)
-					? installation_start(&m->machine, d)
-					: NULL;
+		struct err *e = shall_start(m, d) ? installation_start(&m->machine, d) : NULL;
 
 		first = err_keep_first(first, e);
 	}

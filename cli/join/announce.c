@@ -15,6 +15,7 @@
 #include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "base/ip.h"
+#include "cli/client/held.h"
 #include "daemon/address/identify.h"
 #include "proto/out/tripod/join.pb-c.h"
 #include "daemon/client/terminal.h"
@@ -300,8 +301,14 @@ static size_t print_failures(const struct announcement *an, const struct moved_m
 
 struct err *announce_addresses(struct announcement *an)
 {
+	enum hold hold;
 	size_t left;
 
+	TRY(held_ask_installed(an->machine, &hold));
+	if (hold != HOLD_NONE) /* The machines of the original cluster would obey. */
+		return err_new(ERR_CONFLICT,
+			       "the cluster is held, so only this machine has changed: to tell the "
+			       "others, repeat the command after 'tripod cluster release'");
 	TRY(tell_members(an));
 	left = print_failures(an, &an->members);
 	TRY(tell_nodes(an));

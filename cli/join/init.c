@@ -13,6 +13,7 @@
 #include "base/rand.h"
 #include "cli/backups/own.h"
 #include "cli/certs/names.h"
+#include "cli/client/held.h"
 #include "cli/host/options.h"
 #include "cli/join/members.h"
 #include "cli/join/setup.h"
@@ -293,15 +294,11 @@ static struct err *print_next_steps(struct installation *m, const struct setup *
 }
 
 /* The agent of a held cluster would never become ready. `tripod cluster release` starts it. */
-static struct err *start_node(struct installation *m, const struct setup *s)
+static struct err *start_node(struct installation *m, const struct setup *s, enum hold hold)
 {
-	Tripod__V1__ClusterStatus *status;
-	struct request_target own;
 	const char *state;
 
-	TRY(installation_master(m, &own));
-	TRY(request_status(&own, &m->arena, &status));
-	if (status->self != NULL && status->self->hold[0] != '\0') {
+	if (hold != HOLD_NONE) {
 		progress("node %s waits for 'tripod cluster release'", s->name);
 		return NULL;
 	}
@@ -318,6 +315,7 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	const bool has_seed = o->seed.len > 0;
 	struct value names = value_list();
 	struct setup_cluster c;
+	enum hold hold;
 
 	TRY(installation_check_whole(m));
 	TRY(setup_node_options_check(m, &o->setup));
@@ -351,9 +349,12 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 		TRY(apply_seed(m, o));
 	TRY(names_add(installation_config(m, "master.json"), &names));
 	progress("master %s is ready at %s", o->setup.name, o->setup.address);
+	TRY(held_ask_installed(m, &hold));
+	if (hold == HOLD_RESTORE) /* It is still that of the original. */
+		value_remove(&c.settings, "virtualIP");
 	TRY(setup_write_kubeconfig(m, &o->setup, &c));
 	if (installation_has(m, INSTALLATION_AGENT))
-		TRY(start_node(m, &o->setup));
+		TRY(start_node(m, &o->setup, hold));
 	TRY(own_backups_introduce(installation_config(m, "master.json")));
 	return print_next_steps(m, &o->setup);
 }

@@ -15,6 +15,7 @@
 #include "base/cause/cause.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
+#include "base/versions.h"
 #include "cli/host/options.h"
 #include "daemon/client/endpoint.h"
 #include "cli/join/join_token.h"
@@ -30,6 +31,7 @@
 #include "cli/grammar/call.h"
 #include "daemon/client/terminal.h"
 
+#define RELEASE_PREFIX      "+tripod." /* In the gitVersion of /version. */
 #define CLOCK_DIFFERENCE_S  300
 #define ADMISSION_WITHIN_MS 60000
 #define ADMISSION_RETRY_MS  500
@@ -111,6 +113,27 @@ static struct err *explain_mismatch(const struct joiner *j, struct err *e)
 		ERR_CONFLICT,
 		"the certificate of the API lacks '%s': run 'tripod names add %s' on a master",
 		j->host, j->host);
+}
+
+/*
+ * A master that is too old would admit this machine, whose daemons then refuse it. No answer is no
+ * error, since a cluster may refuse anonymous requests. [fields: unchecked]
+ */
+static struct err *check_release(struct joiner *j)
+{
+	static const char *const alpn[] = { "http/1.1", NULL };
+	const struct tls_config tls = { .ca_pem = buf_bytes(&j->ca), .alpn = alpn };
+	struct request_target to = { .address = j->to.address };
+	struct arena *a = &j->machine.arena;
+	struct value version = value_object();
+	const char *release;
+
+	TRY(tls_open(&tls, &to.tls));
+	err_free(request_api(&to, "GET", "/version", NULL, a, &version));
+	tls_unref(to.tls);
+	release = strstr(value_get_cstr(a, &version, "gitVersion"), RELEASE_PREFIX);
+	return release != NULL ? version_check_peer(j->host, release + strlen(RELEASE_PREFIX))
+			       : NULL;
 }
 
 static struct err *open_verified(struct joiner *j)
@@ -395,6 +418,7 @@ static struct err *join_cluster(struct joiner *j, const struct join_options *o, 
 		TRY(own_address_towards(&m->arena, &j->to.address, &j->setup.address));
 		j->setup.source = address_source_of(&m->arena, j->setup.address);
 	}
+	TRY(check_release(j));
 	TRY(open_verified(j));
 	e = wait_for_admission(j, o->role != NULL, &reply);
 	tls_unref(j->to.tls);

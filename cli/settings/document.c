@@ -298,6 +298,21 @@ static bool lowers_key(const struct config_key *k, const struct value *wanted,
 	return false;
 }
 
+/* A document with only this key, under its present or its former name. */
+static struct value select_key(struct arena *a, const struct value *document,
+			       const struct config_key *k)
+{
+	struct value selected = value_object();
+
+	for (size_t i = 0; i < value_member_count(document); i++) {
+		const struct member *m = value_member_at(document, i);
+
+		if (config_cluster_key(member_key(m)) == k)
+			value_set_key(a, &selected, member_key(m), m->value);
+	}
+	return selected;
+}
+
 struct err *document_list_losses(struct arena *a, const struct value *current,
 				 const struct value *wanted, const struct value *reports,
 				 struct value *ret)
@@ -311,14 +326,13 @@ struct err *document_list_losses(struct arena *a, const struct value *current,
 
 	*ret = value_list();
 	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
-		const char *name = limits[i][0];
-		struct value canonical = value_object();
+		const struct config_key *k = config_cluster_key(BYTES_STR(limits[i][0]));
+		struct value before = select_key(a, current, k), after = select_key(a, wanted, k);
 
-		if (document_same(a, value_get(current, name), value_get(wanted, name)))
+		if (document_same(a, &before, &after))
 			continue;
-		value_take(a, &canonical, wanted, name);
-		TRY(config_settings_check(a, &canonical));
-		if (lowers_key(config_cluster_key(BYTES_STR(name)), &canonical, reports))
+		TRY(config_settings_check(a, &after));
+		if (lowers_key(k, &after, reports))
 			value_append(a, ret, value_str(limits[i][1]));
 	}
 	if (keep != NULL && read_number(keep) < read_number(value_path(current, "backup.keep")))

@@ -714,6 +714,7 @@ struct err *settings_seed_read(const struct call *call, struct value *ret)
 	if (path == NULL)
 		return NULL;
 	TRY(err_wrap(load_document(call->a, path, ret), "%s", path));
+	TRY(err_wrap(config_check_retired(NULL, ret), "%s", path));
 	s3 = value_path(ret, "backup.s3");
 	if (s3 != NULL && !value_is(s3, "none"))
 		progress("warning: backup.s3 is left out; set it with 'tripod backup configure "

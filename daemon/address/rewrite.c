@@ -126,8 +126,8 @@ static bool move_server(struct arena *a, struct value *kubeconfig, const char *n
 	return true;
 }
 
-static struct err *rewrite_kubeconfig(struct arena *a, const struct value *before,
-				      const struct value *after)
+struct err *rewrite_kubeconfig(struct arena *a, const struct value *before,
+			       const struct value *after)
 {
 	const char *path = value_get_cstr(a, after, "kubeconfig");
 	const struct value *masters = value_get(after, "masters");

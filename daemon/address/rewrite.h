@@ -24,6 +24,9 @@ void rewrite_agent_address(struct arena *a, struct value *config, const char *ad
 
 /* Would the daemon accept this content in the file? */
 struct err *rewrite_check(const char *path, const struct value *config) MUST_CHECK;
+/* Corrects the servers in the kubeconfig of a master whose file changes like this. */
+struct err *rewrite_kubeconfig(struct arena *a, const struct value *before,
+			       const struct value *after) MUST_CHECK;
 /* Checks and replaces a master's file, and corrects the servers in its kubeconfig. */
 struct err *rewrite_master_files(const char *path, const struct value *config) MUST_CHECK;
 /* Checks and replaces `masters` in an agent's file. */

@@ -140,6 +140,21 @@ struct err *config_settings_check(struct arena *a, struct value *settings)
 		       ?: check_for_daemon(a, settings, CONFIG_AGENT);
 }
 
+struct err *config_check_retired(const struct value *before, const struct value *settings)
+{
+	for (size_t i = 0; i < value_member_count(settings); i++) {
+		const struct member *m = value_member_at(settings, i);
+		const struct config_key *k = config_cluster_key(member_key(m));
+		const struct value *old = value_get_key(before, member_key(m));
+
+		if (k != NULL && config_key_is_retired(k) && !value_true(&m->value) &&
+		    (old == NULL || value_true(old)))
+			return err_new(ERR_BAD_REQUEST, "%s can no longer be turned off: %s",
+				       k->name, k->help);
+	}
+	return NULL;
+}
+
 struct err *config_agent_load(const char *path, struct config_agent *ret)
 {
 	struct value layers, file, merged, problems = value_object();

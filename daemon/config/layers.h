@@ -34,5 +34,8 @@ struct value config_apply_scope(struct arena *a, const struct value *running,
 const struct config_key *config_cluster_key(struct bytes name);
 /* Checks those members of `settings` that are such keys, and makes them canonical. */
 struct err *config_settings_check(struct arena *a, struct value *settings) MUST_CHECK;
+/* Refuses settings that turn a retired switch off, unless it is off in `before`, which may be NULL. */
+struct err *config_check_retired(const struct value *before,
+				 const struct value *settings) MUST_CHECK;
 
 #endif

@@ -17,15 +17,11 @@ static struct err *admit_keys(struct arena *a, const struct value *before, struc
 
 		if (k != NULL && k->scope == SCOPE_FIXED)
 			return SETTING_ERROR("%s cannot be changed here: %s", k->name, k->reason);
-		if (k != NULL && config_key_is_retired(k) && !value_true(&m->value) &&
-		    (old == NULL || value_true(old)))
-			return SETTING_ERROR("%s can no longer be turned off: %s", k->name,
-					     k->help);
 		if (k == NULL && setting_find(member_key(m)) == NULL &&
 		    (old == NULL || !value_equal(a, old, &m->value)))
 			return SETTING_ERROR("unknown setting '%s'", arena_text(a, member_key(m)));
 	}
-	return config_settings_check(a, settings);
+	return config_check_retired(before, settings) ?: config_settings_check(a, settings);
 }
 
 /* Members that the schedule lacks stay as they are. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzz driver: what `tripod cluster import` reads. The first byte selects a snapshot of etcd, a database
- * of k3s, a list of the API, or a key with its value behind a line break. Values lie inside the
- * snapshot; a list is split in the same way however it arrives; a master can decode every object
+ * Fuzz driver: what `tripod cluster import` reads. The first byte selects a snapshot of etcd, a
+ * database of k3s, a list of the API, or a key with its value behind a line break. Values lie inside
+ * the snapshot; a list is split in the same way however it arrives; a master can decode every object
  * that is accepted.
  */
 #include <sys/mman.h>

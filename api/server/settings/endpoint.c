@@ -160,16 +160,22 @@ static void on_part(struct api_request *r, struct bytes part)
 		buf_add(&r->body, part.data, part.len);
 }
 
-/* For a restored cluster, to be released and to be the primary one are the same. */
+/* A restored cluster becomes the primary one only by its release, which looks for the original. */
 static void take_over(struct settings_call *c, bool releases)
 {
 	struct api_request *r = c->r;
 	const bool is_restored = hold_read(api_store(r->server)) == HOLD_RESTORE;
 
-	if (!releases || is_restored)
+	if (is_restored && !releases) {
+		end_call(
+			r, NULL,
+			err_new(ERR_CONFLICT, "the cluster is held: run 'tripod cluster release'"));
+		return;
+	}
+	if (is_restored || !releases)
 		commit_put(r->a, &r->commit, login_of(r->server)->authority->lineage_key,
 			   BYTES_STR("primary"));
-	if (releases || is_restored)
+	if (releases)
 		commit_delete(r->a, &r->commit, HOLD_KEY);
 	submit_commit(c);
 }

@@ -169,6 +169,7 @@ TEST(grammar, an_option_without_effect_is_refused)
 		{ "get pods --at 5m --at 5m", "get: at=300000ms pods" },
 		{ "get pods -A -n a",
 		  "!option '--all-namespaces' cannot be used with '--namespace'" },
+		{ "get pods --namespace=", "get: pods" },
 		{ "get pods -A", "get: all-namespaces= pods" },
 		{ "get pods --at 5m -w", "!option '--at' cannot be used with '--watch'" },
 		{ "join a --token t --token-file f", "!option '--token' cannot be used with" },

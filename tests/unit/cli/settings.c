@@ -80,6 +80,9 @@ TEST(settings, only_a_lower_limit_is_a_loss)
 		{ "historyRetention: 72h", "", "historyRetention: 72h", "historyRetention: 24h",
 		  1 },
 		{ "historyRetention: 1h", "", "historyRetention: 1h", "historyRetention: 24h", 0 },
+		{ "", "timelineMs: 1000", "historyRetention: 24h", "", 1 },
+		{ "", "timelineMs: 172800000", "historyRetention: 24h", "", 0 },
+		{ "", "timelineBytes: 2097152", "", "", 1 },
 		{ "", "historyBytes: 2Mi", "", "", 1 },
 		{ "", "historyBytes: 1Gi", "", "", 0 },
 		{ "backup: {keep: 7}", "backup: {keep: 6}, historyBytes: 2Mi", "", "", 2 },
@@ -139,8 +142,7 @@ TEST(settings, only_files_that_act_differently_differ)
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		const char *reports = arena_printf(
-			&a,
-			"{a: {file: &a {%s}, keys: *a}, older: {}, b: {file: &b {%s}, keys: *b}}",
+			&a, "{a: {file: &a {%s}, keys: *a}, b: {file: &b {%s}, keys: *b}}",
 			rows[i].first, rows[i].second);
 		const struct document_entry e = document_find_key(
 			&a, parse_yaml(&a, "nodeGrace: 9s"), parse_yaml(&a, reports),
