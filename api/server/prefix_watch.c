@@ -31,6 +31,7 @@ static void on_ready(struct store_watch *sw)
 		}
 		any = true;
 	}
+	w->revision = store_watch_progress(sw);
 	if (any)
 		w->ops->changed(w->data);
 }
@@ -85,6 +86,7 @@ static void list_and_watch(struct prefix_watch *w)
 				    store_kv_value(result.kvs[i]));
 		store_kv_unref(result.kvs[i]);
 	}
+	w->revision = result.revision;
 	w->ops->changed(w->data);
 	config.key = BYTES_STR(w->prefix);
 	config.range_end = BYTES_STR(end);

@@ -26,6 +26,7 @@ struct prefix_watch {
 	void *data;
 	struct store_watch *watch;
 	struct loop_timer retry;
+	int64_t revision; /* In `changed`: all changes up to it are applied. */
 };
 /* `only` selects changes, as in struct store_watch_config; its bytes are borrowed.
  * Lists at once, then watches. When the store ends the watch, lists again after a short delay. */

@@ -37,9 +37,10 @@ static const char *const rbac_prefixes[] = {
 	KEYS_ROLES,
 	KEYS_ROLE_BINDINGS,
 };
+enum { INGRESS_WATCH };
 static const char *const node_prefixes[] = {
-	KEYS_PODS,      KEYS_VOLUMES,         KEYS_VOLUME_ATTACHMENTS, KEYS_RESOURCE_SLICES,
-	KEYS_INGRESSES, KEYS_INGRESS_CLASSES, KEYS_BGP_PEERS,
+	[INGRESS_WATCH] = KEYS_INGRESSES, KEYS_INGRESS_CLASSES, KEYS_PODS,      KEYS_VOLUMES,
+	KEYS_VOLUME_ATTACHMENTS,          KEYS_RESOURCE_SLICES, KEYS_BGP_PEERS,
 };
 
 /* Contents of the files. Immutable. */
@@ -244,6 +245,9 @@ static void remove_graph(void *data, struct bytes key)
 
 static void on_graph_changed(void *data)
 {
+	struct api_auth *auth = data;
+
+	node_graph_set_ingress_revision(auth->graph, auth->node_watches[INGRESS_WATCH].revision);
 }
 
 /* Most changes of a pod are those of its status, which grants nothing to its node. */

@@ -38,9 +38,15 @@ bool node_graph_reaches(struct node_graph *g, const char *node, enum node_object
 
 /* Does an Ingress of Tripod's own class use this Secret or ConfigMap? Any thread. */
 bool node_graph_serves(struct node_graph *g, bool config_map, const char *ns, const char *name);
-/* host_owners_judge for the Ingresses of the graph. Any thread. */
+/* The graph has all changes of Ingresses up to this revision. */
+void node_graph_set_ingress_revision(struct node_graph *g, int64_t revision);
+/* host_owners_judge for the Ingresses of the graph, which are those of *ret_revision or newer. Any thread. */
 struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
-					  const struct value *ingress, const struct value *old);
+					  const struct value *ingress, const struct value *old,
+					  int64_t *ret_revision);
+/* Likewise host_owners_find_usurper. */
+const char *node_graph_find_usurper(struct node_graph *g, struct arena *a,
+				    const struct value *ingress_class);
 
 /* Calls fn for each reference of a pod, possibly several times for the same name.
  * (authz_node_refs.c) */

@@ -48,6 +48,7 @@ struct node_graph {
 	struct map claims;
 	struct node_ingresses ingresses;
 	struct host_owners hosts;
+	int64_t ingress_revision;
 	const struct projection *of_pods; /* In `arena`. */
 	struct arena arena;
 };
@@ -278,6 +279,8 @@ void node_graph_clear(struct node_graph *g, struct bytes prefix)
 	}
 	node_ingresses_clear(&g->ingresses, prefix);
 	host_owners_clear(&g->hosts, prefix);
+	if (bytes_eq_str(prefix, KEYS_INGRESSES))
+		g->ingress_revision = 0;
 	pthread_rwlock_unlock(&g->lock);
 }
 
@@ -417,13 +420,33 @@ bool node_graph_serves(struct node_graph *g, bool config_map, const char *ns, co
 	return ret;
 }
 
+void node_graph_set_ingress_revision(struct node_graph *g, int64_t revision)
+{
+	pthread_rwlock_wrlock(&g->lock);
+	g->ingress_revision = revision;
+	pthread_rwlock_unlock(&g->lock);
+}
+
 struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
-					  const struct value *ingress, const struct value *old)
+					  const struct value *ingress, const struct value *old,
+					  int64_t *ret_revision)
 {
 	struct host_ruling ret;
 
 	pthread_rwlock_rdlock(&g->lock);
 	ret = host_owners_judge(&g->hosts, a, ingress, old);
+	*ret_revision = g->ingress_revision;
+	pthread_rwlock_unlock(&g->lock);
+	return ret;
+}
+
+const char *node_graph_find_usurper(struct node_graph *g, struct arena *a,
+				    const struct value *ingress_class)
+{
+	const char *ret;
+
+	pthread_rwlock_rdlock(&g->lock);
+	ret = host_owners_find_usurper(&g->hosts, a, ingress_class);
 	pthread_rwlock_unlock(&g->lock);
 	return ret;
 }

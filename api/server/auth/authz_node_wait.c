@@ -62,7 +62,8 @@ static bool depends_on_graph(const struct api_request *r, bool is_allowed)
 	if (!is_allowed)
 		return user_node_name(&r->user) != NULL && at->name[0] != '\0' &&
 		       schema_has_group(at->group);
-	return strcmp(at->resource, "ingresses") == 0 &&
+	return (strcmp(at->resource, "ingresses") == 0 ||
+		strcmp(at->resource, "ingressclasses") == 0) &&
 	       strcmp(at->group, "networking.k8s.io") == 0 && at->subresource[0] == '\0' &&
 	       (strcmp(at->verb, "create") == 0 || strcmp(at->verb, "update") == 0 ||
 		strcmp(at->verb, "patch") == 0);

@@ -50,6 +50,16 @@ lab.check("hosts.taken", [ingress("plain", "a", "a.team.test"), ingress("plain",
                           ingress("plain", "a", "b.test", {"nginx.ingress.kubernetes.io/server-alias": "c.test, A.team.test"})], ["403"] * 6)
 lab.check("hosts.taken_as_alias", [ingress("team", "alias", "d.test", {"nginx.ingress.kubernetes.io/server-alias": "E.test"}), ingress("plain", "e", "e.test")], ["ok", "403"])
 
+
+def ingress_class(name, controller):
+    return api.write("/apis/networking.k8s.io/v1/ingressclasses", {"metadata": {"name": name}, "spec": {"controller": controller}})[:3]
+
+
+lab.check("hosts.dormant", [ingress("open", name, "f.test", ingressClassName=name) for name in ("early", "foreign")] +
+          [ingress("plain", "f", "f.test"), ingress("team", "late", "f.test", ingressClassName="late")], ["ok"] * 4)
+lab.check("hosts.no_class_takes_them", ingress_class("early", "tripod.io/ingress"), "403")
+lab.check("hosts.other_classes", [ingress_class("late", "tripod.io/ingress"), ingress_class("foreign", "example.com/other")], ["ok"] * 2)
+
 refuses("name", {"enableAdmissionPlugins": ["alwayspullimages"]}, 'unknown plugin "alwayspullimages"')
 refuses("both", {"enableAdmissionPlugins": ["Priority"], "disableAdmissionPlugins": ["Priority"]}, "both enabled and disabled")
 refuses("needed", {"disableAdmissionPlugins": ["NamespaceLifecycle"]}, "cannot be disabled")

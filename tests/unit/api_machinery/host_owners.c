@@ -136,6 +136,14 @@ static const struct {
 	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
 	  { "b", 2, OURS RULE("shop.test", "/pay") },
 	  HOST_NEEDS_CONSENT },
+	{ "a guest makes its path an expression",
+	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
+	  { "b", 2, LOGIN, INGRESS_ANNOTATIONS "use-regex: 'true'" },
+	  HOST_NEEDS_CONSENT },
+	{ "a guest changes the type of its path",
+	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
+	  { "b", 2, OURS RULE("shop.test", "/login', pathType: 'Prefix") },
+	  HOST_NEEDS_CONSENT },
 	{ "a guest adds a default",
 	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
 	  { "b", 2, LOGIN ", defaultBackend: {}" },
@@ -210,6 +218,30 @@ TEST(host_owners, a_host_stays_with_its_first_namespace)
 			test_fail(__FILE__, __LINE__, "%s: %d", cases[i].title, (int)got);
 		host_owners_clear(&owners, BYTES_STR(""));
 	}
+}
+
+static struct host_ruling judge_alone(const char *spec, bool is_stored)
+{
+	const struct value none = value_null(), *ingress;
+	const struct host_owners owners = { 0 };
+	scoped_arena a = { 0 };
+
+	ingress = make_ingress(&a, &(struct object){ "a", 1, spec });
+	return host_owners_judge(&owners, &a, ingress, is_stored ? ingress : &none);
+}
+
+static bool must_repeat(const char *first, const char *second)
+{
+	return (judge_alone(first, false).changed & judge_alone(second, false).read) != 0;
+}
+
+TEST(host_owners, rival_claims_meet_in_a_shard)
+{
+	CHECK(must_repeat(SHOP, LOGIN));
+	CHECK(must_repeat(SHOP, WILDCARD));
+	CHECK(must_repeat(WILDCARD, SHOP));
+	CHECK(!must_repeat(SHOP, ELSEWHERE));
+	CHECK(judge_alone(SHOP, true).read == 0);
 }
 
 TEST(host_owners, changes_of_ingresses_and_classes_are_followed)

@@ -18,6 +18,7 @@
 #include "api/machinery/tripod/ingress_options.h"
 #include "base/array.h"
 #include "base/list.h"
+#include "base/stable_hash.h"
 
 #define ADMINISTRATORS "kube-system"
 #define CHALLENGES     "/.well-known/acme-challenge/"
@@ -52,7 +53,8 @@ struct user {
 
 struct claim {
 	const char *host;
-	const char *path; /* "": the name alone. */
+	const char *path;  /* "": the name alone. */
+	const char *match; /* How the path is compared with requests. */
 };
 
 struct claims {
@@ -64,19 +66,22 @@ struct claims {
 
 static struct bytes make_key(struct arena *a, struct claim claim)
 {
-	const char *key = arena_printf(a, "%s %s", claim.host, claim.path);
+	const char *key = arena_printf(a, "%s %s %s", claim.host, claim.match, claim.path);
 
 	return BYTES_STR(key);
 }
 
-static void add_claim(struct claims *c, const char *host, const char *path)
+static void add_claim(struct claims *c, struct claim claim)
 {
-	const struct claim claim = { host, path };
-
-	if (host[0] == '\0' || map_set(&c->keys, make_key(c->a, claim), c) != NULL)
+	if (claim.host[0] == '\0' || map_set(&c->keys, make_key(c->a, claim), c) != NULL)
 		return;
 	ARENA_GROW(c->a, c->items, c->count, c->cap);
 	c->items[c->count++] = claim;
+}
+
+static void add_name(struct claims *c, const char *host)
+{
+	add_claim(c, (struct claim){ host, "", "" });
 }
 
 static void add_aliases(struct claims *c, const struct value *ingress)
@@ -89,37 +94,50 @@ static void add_aliases(struct claims *c, const struct value *ingress)
 		   metadata_annotations(ingress), INGRESS_ANNOTATIONS "server-alias");
 	ingress_options_read(c->a, &reduced, &options);
 	for (size_t i = 0; i < options.alias_count; i++)
-		add_claim(c, options.aliases[i], "");
+		add_name(c, options.aliases[i]);
 }
 
 static void add_hosts(struct claims *c, const struct value *ingress)
 {
 	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
-		add_claim(c, value_get_cstr(c->a, rule, "host"), "");
+		add_name(c, value_get_cstr(c->a, rule, "host"));
 	VALUE_FOR(tls, value_path(ingress, "spec.tls")) {
 		VALUE_FOR(item, value_get(tls, "hosts")) {
 			const char *host = value_cstr(c->a, item);
 
-			add_claim(c,
-				  host[0] == '*' ? arena_printf(c->a, CERTIFICATE "%s", host)
-						 : host,
-				  "");
+			add_name(c, host[0] == '*' ? arena_printf(c->a, CERTIFICATE "%s", host)
+						   : host);
 		}
 	}
 	add_aliases(c, ingress);
 }
 
+/* "/b" as an expression also gets "/billing", so it is another claim. */
+static const char *describe_match(struct arena *a, const struct ingress_options *options,
+				  const struct value *item)
+{
+	const char *type = value_get_cstr(a, item, "pathType");
+	const bool is_pattern = ingress_options_pattern(options, value_get_bytes(item, "path"),
+							strcmp(type, "Exact") == 0);
+
+	return arena_printf(a, "%s,%d,%d", type, is_pattern, (int)options->matcher);
+}
+
 static void add_paths(struct claims *c, const struct value *ingress)
 {
+	struct ingress_options options;
+
+	ingress_options_read(c->a, ingress, &options);
 	VALUE_FOR(rule, value_path(ingress, "spec.rules")) {
 		const char *host = value_get_cstr(c->a, rule, "host");
 
 		if (value_path(ingress, "spec.defaultBackend") != NULL)
-			add_claim(c, host, "default");
+			add_claim(c, (struct claim){ host, "default", "" });
 		VALUE_FOR(item, value_path(rule, "http.paths")) {
 			const char *path = value_get_cstr(c->a, item, "path");
 
-			add_claim(c, host, path[0] == '\0' ? "/" : path);
+			add_claim(c, (struct claim){ host, path[0] == '\0' ? "/" : path,
+						     describe_match(c->a, &options, item) });
 		}
 	}
 }
@@ -334,7 +352,7 @@ static struct host_ruling object_to(struct hearing *h, enum host_objection objec
 				    const char *host)
 {
 	host += is_certificate(host) ? strlen(CERTIFICATE) : 0;
-	return (struct host_ruling){ objection, arena_strdup(h->a, host) };
+	return (struct host_ruling){ .objection = objection, .host = arena_strdup(h->a, host) };
 }
 
 /* For a name that has no owner yet. Administrators' wildcards are for all, unless they say otherwise. */
@@ -395,6 +413,19 @@ static struct host_ruling judge_claim(struct hearing *h, struct claim claim)
 	return owner == NULL ? judge_above(h, claim.host) : (struct host_ruling){ 0 };
 }
 
+static uint64_t shard_bit(const char *host)
+{
+	return UINT64_C(1) << stable_hash(BYTES_STR(host)) % HOST_SHARDS;
+}
+
+/* A name depends on its wildcard, and a wildcard on names that can be in any shard. */
+static void add_shards(struct arena *a, const char *host, struct host_ruling *ruling)
+{
+	ruling->changed |= shard_bit(host);
+	ruling->read |=
+		host[0] == '*' ? UINT64_MAX : shard_bit(host) | shard_bit(make_wildcard(a, host));
+}
+
 struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *a,
 				     const struct value *ingress, const struct value *old)
 {
@@ -417,7 +448,39 @@ struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *
 	add_paths(&c, ingress);
 	for (size_t i = first; i < c.count && ruling.objection == HOST_NO_OBJECTION; i++)
 		ruling = judge_claim(&h, c.items[i]);
+	for (size_t i = first; i < c.count; i++)
+		if (c.items[i].path[0] == '\0')
+			add_shards(a, c.items[i].host, &ruling);
 	map_deinit(&c.keys);
 	map_deinit(&h.holders);
 	return ruling;
+}
+
+static bool would_displace(struct hearing *h, const struct user *user)
+{
+	for (size_t i = 0; i < user->use_count; i++) {
+		const char *host = user->uses[i].host->text;
+		const struct user *owner = find_holders(h, host)->owner;
+
+		if (owner != NULL && !is_certificate(host) && strcmp(owner->ns, user->ns) != 0 &&
+		    is_older(user, owner))
+			return true;
+	}
+	return false;
+}
+
+const char *host_owners_find_usurper(const struct host_owners *o, struct arena *a,
+				     const struct value *ingress_class)
+{
+	const char *name = metadata_name(a, ingress_class), *usurper = NULL;
+	struct hearing h = { .o = o, .a = a, .writer.ns = "" };
+
+	if (!ingress_class_is_ours(BYTES_STR(name), ingress_class))
+		return NULL;
+	MAP_FOR(const struct user, user, &o->ingresses)
+		if (usurper == NULL && bytes_eq_str(user->ingress_class, name) &&
+		    would_displace(&h, user))
+			usurper = arena_strdup(a, user->id);
+	map_deinit(&h.holders);
+	return usurper;
 }

@@ -29,12 +29,24 @@ enum host_objection {
 	HOST_NEEDS_NEW_INGRESS, /* it is older, */
 	HOST_NEEDS_NEXT_SECOND, /* or it is created in the same second. */
 };
+/*
+ * Names are spread over HOST_SHARDS shards. Two writes can be stored in either order unless one changes a
+ * shard that the other has read. The spreading must be the same in all releases.
+ */
+#define HOST_SHARDS 64
 struct host_ruling {
 	enum host_objection objection;
-	const char *host; /* That of the owner, in the arena. */
+	const char *host;       /* That of the owner, in the arena. */
+	uint64_t read, changed; /* A bit for each shard. What is changed has been read. */
 };
 /* For a create or update. `old` is VALUE_NULL for a create. */
 struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *a,
 				     const struct value *ingress, const struct value *old);
+/*
+ * For a new IngressClass: "NAMESPACE/NAME" of one of its Ingresses that would become the owner of another
+ * namespace's host. In the arena; NULL: none.
+ */
+const char *host_owners_find_usurper(const struct host_owners *o, struct arena *a,
+				     const struct value *ingress_class);
 
 #endif
