@@ -4,6 +4,7 @@
 #define BASE_VERSIONS_H
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
 
@@ -15,6 +16,14 @@ static inline bool version_parse(const char *text, unsigned ret[3])
 {
 	return text[0] >= '0' && text[0] <= '9' &&
 	       sscanf(text, "%9u.%9u.%9u", &ret[0], &ret[1], &ret[2]) == 3;
+}
+
+/* Of the gitVersion of /version, such as "v1.37.0+tripod.0.3.0"; "" if it has none. */
+static inline const char *version_of_git_version(const char *text)
+{
+	const char *mark = strstr(text, "+tripod.");
+
+	return mark != NULL ? mark + strlen("+tripod.") : "";
 }
 
 /* False also for a text that is no version. */

@@ -78,6 +78,7 @@ tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/program.c \
 	tests/unit/base/rand.c \
 	tests/unit/base/url.c \
+	tests/unit/base/versions.c \
 	tests/unit/base/sm.c \
 	tests/unit/base/system_clock.c
 tests_unit_base_check_base_LDADD = tests/lib/libtest.a base/libbase.a

@@ -31,7 +31,6 @@
 #include "cli/grammar/call.h"
 #include "daemon/client/terminal.h"
 
-#define RELEASE_PREFIX      "+tripod." /* In the gitVersion of /version. */
 #define CLOCK_DIFFERENCE_S  300
 #define ADMISSION_WITHIN_MS 60000
 #define ADMISSION_RETRY_MS  500
@@ -126,14 +125,12 @@ static struct err *check_release(struct joiner *j)
 	struct request_target to = { .address = j->to.address };
 	struct arena *a = &j->machine.arena;
 	struct value version = value_object();
-	const char *release;
 
 	TRY(tls_open(&tls, &to.tls));
 	err_free(request_api(&to, "GET", "/version", NULL, a, &version));
 	tls_unref(to.tls);
-	release = strstr(value_get_cstr(a, &version, "gitVersion"), RELEASE_PREFIX);
-	return release != NULL ? version_check_peer(j->host, release + strlen(RELEASE_PREFIX))
-			       : NULL;
+	return version_check_peer(
+		j->host, version_of_git_version(value_get_cstr(a, &version, "gitVersion")));
 }
 
 static struct err *open_verified(struct joiner *j)
