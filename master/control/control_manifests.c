@@ -41,12 +41,16 @@ static void continue_work(struct manifests *m);
 
 /* ---- calls ---- */
 
+static bool is_deletion(const struct manifest_action *action)
+{
+	return action->type == MANIFEST_INSPECT || action->type == MANIFEST_DELETE;
+}
+
 static void log_failure(const struct manifest_action *action, const struct err *e)
 {
-	if (action->type == MANIFEST_RECORD || action->type == MANIFEST_DELETE ||
-	    action->type == MANIFEST_FORGET)
-		log_warn(action->type == MANIFEST_DELETE ? "cannot delete an object"
-							 : "cannot write the record of a manifest",
+	if (action->record != NULL)
+		log_warn(is_deletion(action) ? "cannot delete an object"
+					     : "cannot write the record of a manifest",
 			 LOG_STR("file", action->record->path),
 			 LOG_STR("resource", action->target.resource),
 			 LOG_STR("namespace", action->target.ns),
@@ -75,6 +79,22 @@ static void report_deletion(struct manifests *m, const struct err *failure)
 	events_emit(m->events, &about, EVENT_NORMAL, "Deleted", message);
 }
 
+static void report_answer(struct manifests *m, const struct err *e)
+{
+	if (e == NULL) {
+		if (m->action.type == MANIFEST_DELETE)
+			report_deletion(m, NULL);
+		return;
+	}
+	/* An object that has changed since it was read is judged again. */
+	if (e->code == ERR_NOT_FOUND ||
+	    (e->code == ERR_CONFLICT && m->action.type == MANIFEST_DELETE))
+		return;
+	log_failure(&m->action, e);
+	if (is_deletion(&m->action))
+		report_deletion(m, e);
+}
+
 static void on_answer(struct client_call *call, const struct client_answer *answer)
 {
 	struct manifests *m = container_of(call, struct manifests, call);
@@ -86,10 +106,7 @@ static void on_answer(struct client_call *call, const struct client_answer *answ
 
 	m->busy = false;
 	if (!m->renewed && m->lane->closed == NULL) {
-		if (answer->err != NULL && answer->err->code != ERR_NOT_FOUND)
-			log_failure(&m->action, answer->err);
-		if (m->action.type == MANIFEST_DELETE && result.code != ERR_NOT_FOUND)
-			report_deletion(m, answer->err);
+		report_answer(m, answer->err);
 		manifest_take_result(&m->state, &m->action, &result, loop_now_ms(m->lane->loop));
 	}
 	continue_work(m);
@@ -100,21 +117,25 @@ static void start_action(struct manifests *m)
 	static const char *const verbs[] = {
 		[MANIFEST_DISCOVER] = "discover", [MANIFEST_APPLY] = "patch",
 		[MANIFEST_RECORD] = "patch",      [MANIFEST_DELETE] = "delete",
-		[MANIFEST_FORGET] = "delete",
+		[MANIFEST_FORGET] = "delete",     [MANIFEST_INSPECT] = "get",
 	};
 	enum manifest_action_type type = m->action.type;
 	bool applies = type == MANIFEST_APPLY || type == MANIFEST_RECORD;
+	bool reads = type == MANIFEST_DISCOVER || type == MANIFEST_INSPECT;
 
 	m->busy = true;
 	m->call = (struct client_call){
 		.verb = verbs[type],
 		.target = m->action.target,
-		.query = !applies ? type == MANIFEST_DELETE ? "propagationPolicy=Background" : NULL
+		.query = !applies          ? NULL
 			 : m->action.force ? "fieldManager=" MANIFEST_MANAGER "&force=true"
 					   : "fieldManager=" MANIFEST_MANAGER "&force=false",
-		.content_type = applies ? APPLY : NULL,
-		.body = applies ? m->action.body : BYTES(NULL, 0),
-		.fence = type == MANIFEST_DISCOVER ? 0 : m->term,
+		.content_type = applies                   ? APPLY
+				: type == MANIFEST_DELETE ? CLIENT_JSON
+							  : NULL,
+		.body = applies || type == MANIFEST_DELETE ? m->action.body : BYTES(NULL, 0),
+		.json = reads,
+		.fence = reads ? 0 : m->term,
 		.done = on_answer,
 	};
 	client_call(m->client, &m->call);

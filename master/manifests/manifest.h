@@ -33,8 +33,7 @@ struct manifest_object {
 	const char *ns; /* "" = none; after `resolved`, that of the object in the cluster. */
 	const char *name;
 	struct bytes json;
-	/* Stays when the file is removed (annotation helm.sh/resource-policy: keep). */
-	bool kept;
+	bool kept; /* The file marks it to stay. */
 	enum loss_content content;
 	/* Progress, kept by next.c. */
 	const char *resource; /* "deployments"; NULL = not known (yet). */
@@ -55,6 +54,8 @@ struct err *manifest_read(struct arena *a, struct bytes text, struct manifest_ob
 /* The same for the archive of a static chart, whose one object is a Secret. */
 struct err *manifest_read_archive(struct arena *a, const char *path, struct bytes archive,
 				  struct manifest_object **ret, size_t *ret_count) MUST_CHECK;
+/* Whether the object has the annotation helm.sh/resource-policy: keep. */
+bool manifest_is_marked_to_stay(const struct value *object);
 
 /* The message of a failed apply, without the syntax of Go. */
 const char *manifest_refusal_explain(struct arena *a, const char *message);
@@ -103,6 +104,8 @@ struct manifest_entry {
 	const char *api_version, *kind, *ns, *name;
 	bool seen;                 /* This leader has found it in its own files. Not stored. */
 	enum loss_content content; /* As it was seen last. Not stored. */
+	/* The version in the cluster that was judged fit for deletion; "" = none. Not stored. */
+	char uid[64], resource_version[24];
 };
 /* What the objects of a file are called in the cluster: the ConfigMap `name` in kube-system. */
 struct manifest_record {
@@ -165,7 +168,8 @@ enum manifest_action_type {
 	MANIFEST_DISCOVER, /* Read the resources of target.group and version. */
 	MANIFEST_APPLY,    /* Apply an object. */
 	MANIFEST_RECORD,   /* Apply the ConfigMap of a record. */
-	MANIFEST_DELETE,   /* Delete an object. */
+	MANIFEST_INSPECT,  /* Read an object that is to be deleted. */
+	MANIFEST_DELETE,   /* Delete an object; the body has the options. */
 	MANIFEST_FORGET,   /* Delete the ConfigMap of a record. */
 };
 struct manifest_action {
@@ -184,7 +188,7 @@ struct manifest_action manifest_next(struct manifest_state *s, uint64_t now_ms);
 struct manifest_result {
 	enum err_code code; /* 0 = success */
 	const char *message;
-	struct bytes answer; /* Of MANIFEST_DISCOVER. */
+	struct bytes answer; /* Of MANIFEST_DISCOVER and MANIFEST_INSPECT, as JSON. */
 };
 void manifest_take_result(struct manifest_state *s, const struct manifest_action *action,
 			  const struct manifest_result *result, uint64_t now_ms);

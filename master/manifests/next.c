@@ -4,12 +4,12 @@
  *
  *   each file:   resources of its kinds -> record of new objects -> each object -> again after RESYNC_MS,
  *                or after a back-off those that failed
- *   each record: objects that no file contains any more -> deleted -> record without them
+ *   each record: objects that no file contains any more -> read and judged -> deleted -> record without them
  *
  * Objects are recorded before they are created, so that a leader that fails in between leaves none behind.
  * Nothing is deleted while a file cannot be read or applied: its objects may have moved there, or be mistyped.
  * A file without any object keeps those that it had: more often than not, a generator failed.
- * What may hold data goes only when an edit removes that very object, not with its file.
+ * What may hold data is never deleted: a file that was cut short looks like one that was edited.
  *
  * Masters may have different copies of a file, or none, and a machine may be reinstalled or rolled back. So a leader
  * deletes only what it has seen leave its own files during its term, and does not apply a version that was replaced
@@ -18,7 +18,10 @@
  * New content takes over fields of other managers. Later attempts do not: what a user or an autoscaler has
  * changed since stays as it is.
  */
+#include <stdio.h>
+
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/helm_chart.h"
 #include "base/array.h"
 #include "base/backoff.h"
@@ -370,23 +373,12 @@ static void mark_seen(struct manifest_state *s, struct manifest_record *r)
 }
 
 /* Drops the entries that no file has, if that may not be the user's wish. */
-static void keep_doubtful(struct manifest_state *s, struct manifest_record *r,
-			  const struct map *new_kinds)
+static void keep_doubtful(struct manifest_state *s, struct manifest_record *r)
 {
 	mark_seen(s, r);
 	for (size_t i = r->count; i-- > 0;) {
-		const struct manifest_entry *e = &r->entries[i];
-		const char *why = "the leader has not seen it leave the file";
-		struct loss loss = { e->content, e->seen ? LOSS_REQUESTED : LOSS_INFERRED };
-
-		if (map_get(&s->held, identify_entry(&s->arena, e)) != NULL)
-			continue;
-		if (e->seen && map_get(new_kinds, BYTES_STR(e->kind)) != NULL) {
-			loss.cause = LOSS_IMPLIED;
-			why = "it may hold data and seems to have been renamed";
-		}
-		if (loss_judge(&loss) != LOSS_ALLOWED)
-			keep_entry(s, r, i, why);
+		if (!r->entries[i].seen)
+			keep_entry(s, r, i, "the leader has not seen it leave the file");
 	}
 }
 
@@ -426,7 +418,7 @@ static bool was_never_applied(const struct manifest_object *o)
 static struct manifest_record *record_objects(struct manifest_state *s, struct manifest_file *f)
 {
 	struct manifest_record *r = need_record(s, f->path);
-	struct map known = { 0 }, new_kinds = { 0 };
+	struct map known = { 0 };
 
 	if (f->recorded)
 		return r;
@@ -439,16 +431,13 @@ static struct manifest_record *record_objects(struct manifest_state *s, struct m
 			identify_object(&s->arena, o->api_version, o->kind, o->ns, o->name);
 
 		o->is_new = !o->kept && o->resource != NULL && map_get(&known, id) == NULL;
-		if (!o->is_new)
-			continue;
-		manifest_record_add(r, o);
-		map_set(&new_kinds, BYTES_STR(o->kind), r);
+		if (o->is_new)
+			manifest_record_add(r, o);
 	}
 	drop_entries(s, f, r, is_kept);
-	keep_doubtful(s, r, &new_kinds);
+	keep_doubtful(s, r);
 	manifest_record_begin(r, s->master, f->hash);
 	map_deinit(&known);
-	map_deinit(&new_kinds);
 	return r;
 }
 
@@ -571,47 +560,31 @@ static bool may_delete(const struct manifest_state *s)
 	return s->files.scan.settled;
 }
 
-/* Its objects stay although no file here defines them. */
-static bool is_suspended(const struct manifest_state *s, const struct manifest_record *r)
+/* For an object that has left the files. NULL: it may be deleted. */
+static const char *find_reason_to_keep(enum loss_content content, bool is_marked)
 {
-	const struct manifest_file *f = find_file(s, r->path);
-
-	return r->state != RECORD_APPLIED || (f != NULL && f->count == 0);
-}
-
-static bool is_in_suspended_file(struct manifest_state *s, struct bytes id)
-{
-	for (size_t i = 0; i < s->record_count; i++) {
-		const struct manifest_record *r = s->records[i];
-
-		if (!is_suspended(s, r))
-			continue;
-		for (size_t k = 0; k < r->count; k++) {
-			scoped_arena a = { 0 };
-
-			if (bytes_eq(identify_entry(&a, &r->entries[k]), id))
-				return true;
-		}
-	}
-	return false;
-}
-
-/* For an entry that has left the file `f`, or has gone with its file (NULL). NULL: it may be deleted. */
-static const char *find_reason_to_keep(struct manifest_state *s, const struct manifest_file *f,
-				       const struct manifest_entry *e)
-{
-	const bool is_container = loss_kind_contains_objects(e->api_version, e->kind);
-	const struct loss loss = { e->content,
-				   f != NULL && !is_container ? LOSS_REQUESTED : LOSS_IMPLIED,
-				   .is_in_use =
-					   e->content == LOSS_OF_DATA &&
-					   is_in_suspended_file(s, identify_entry(&s->arena, e)) };
+	const struct loss loss = { content, LOSS_IMPLIED, .is_held = is_marked };
 
 	if (loss_judge(&loss) == LOSS_ALLOWED)
 		return NULL;
-	if (loss.is_in_use)
-		return "it may hold data and another manifest has it too";
-	return is_container ? "objects of others would be deleted with it" : "it may hold data";
+	return is_marked ? "it has the annotation helm.sh/resource-policy: keep"
+			 : "it may hold data";
+}
+
+/* The preconditions refuse the deletion if the object has changed since it was judged. */
+static struct bytes write_delete_options(struct arena *a, const struct manifest_entry *e)
+{
+	struct value options = value_object(), *preconditions;
+	const char *json;
+
+	value_set_str(a, &options, "apiVersion", "v1");
+	value_set_str(a, &options, "kind", "DeleteOptions");
+	value_set_str(a, &options, "propagationPolicy", "Background");
+	preconditions = value_need_object(a, &options, "preconditions");
+	value_set_str(a, preconditions, "uid", e->uid);
+	value_set_str(a, preconditions, "resourceVersion", e->resource_version);
+	json = arena_json_text(a, &options);
+	return BYTES_STR(json);
 }
 
 /* Deletes in reverse order. False: no entry is left to be deleted. */
@@ -634,7 +607,7 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 			continue;
 		}
 		ASSERT(e->seen); /* keep_doubtful has dropped the others. */
-		why = find_reason_to_keep(s, f, e);
+		why = find_reason_to_keep(e->content, false);
 		if (why != NULL) {
 			keep_entry(s, r, i, why);
 			continue;
@@ -653,7 +626,7 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 		case LOOKUP_FOUND:
 			break;
 		}
-		*ret = (struct manifest_action){ .type = MANIFEST_DELETE,
+		*ret = (struct manifest_action){ .type = MANIFEST_INSPECT,
 						 .target = { .resource = resource,
 							     .ns = e->ns,
 							     .name = e->name,
@@ -661,6 +634,10 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 						 .record = r,
 						 .entry = i };
 		split_version(&s->arena, e->api_version, &ret->target.group, &ret->target.version);
+		if (e->resource_version[0] != '\0') {
+			ret->type = MANIFEST_DELETE;
+			ret->body = write_delete_options(&s->arena, e);
+		}
 		return true;
 	}
 	return false;
@@ -764,6 +741,28 @@ static void take_applied(struct manifest_state *s, const struct manifest_action 
 		o->resource = NULL; /* The kind may have been replaced. */
 }
 
+/* Users may have marked the object, or made it own data, without changing its file. */
+static void take_inspected(struct manifest_state *s, const struct manifest_action *action,
+			   struct bytes answer)
+{
+	struct manifest_entry *e = &action->record->entries[action->entry];
+	struct value object;
+	scoped_arena a = { 0 };
+	scoped_err struct err *unreadable = json_parse(&a, answer, &object);
+	const char *why = unreadable != NULL || metadata_resource_version(&a, &object)[0] == '\0'
+				  ? "it cannot be read"
+				  : find_reason_to_keep(loss_content_of_object(&object),
+							manifest_is_marked_to_stay(&object));
+
+	if (why != NULL) {
+		keep_entry(s, action->record, action->entry, why);
+		return;
+	}
+	snprintf(e->uid, sizeof(e->uid), "%s", metadata_uid(&a, &object));
+	snprintf(e->resource_version, sizeof(e->resource_version), "%s",
+		 metadata_resource_version(&a, &object));
+}
+
 void manifest_take_result(struct manifest_state *s, const struct manifest_action *action,
 			  const struct manifest_result *result, uint64_t now_ms)
 {
@@ -784,7 +783,13 @@ void manifest_take_result(struct manifest_state *s, const struct manifest_action
 		if (!ok && action->file != NULL)
 			action->file->next_ms = now_ms + back_off(r->failures);
 		break;
+	case MANIFEST_INSPECT:
 	case MANIFEST_DELETE:
+		if (ok && action->type == MANIFEST_INSPECT) {
+			take_inspected(s, action, result->answer);
+			return; /* The back-off of a deletion that keeps failing goes on. */
+		}
+		r->entries[action->entry].resource_version[0] = '\0';
 		ok = ok || result->code == ERR_NOT_FOUND;
 		if (ok)
 			remove_entry(r, action->entry);

@@ -5,6 +5,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/helm_chart.h"
 #include "base/array.h"
 #include "base/limits.h"
@@ -198,6 +199,11 @@ static void encode_object(struct reading *r, const struct value *v, struct manif
 	o->json = BYTES(arena_dup(r->arena, json.data, json.len), json.len);
 }
 
+bool manifest_is_marked_to_stay(const struct value *object)
+{
+	return value_is(metadata_annotation(object, "helm.sh/resource-policy"), "keep");
+}
+
 static size_t count_key(const struct value *object, const char *key)
 {
 	size_t n = 0;
@@ -233,8 +239,7 @@ static struct err *add_object(struct reading *r, const struct value *v, const ch
 		return add_items(r, items, o.api_version, o.kind);
 	o.name = value_get_cstr(r->arena, meta, "name");
 	o.ns = value_get_cstr(r->arena, meta, "namespace");
-	o.kept = value_is(value_get(value_get(meta, "annotations"), "helm.sh/resource-policy"),
-			  "keep");
+	o.kept = manifest_is_marked_to_stay(v);
 	if (o.name[0] == '\0')
 		return err_new(ERR_BAD_REQUEST, "%s: metadata.name is missing", o.kind);
 	if (r->count == (size_t)LIMIT_MANIFEST_OBJECTS)
@@ -300,7 +305,6 @@ struct err *manifest_read_archive(struct arena *a, const char *path, struct byte
 	value_set(a, value_need_object(a, &secret, "data"), HELM_STATIC_KEY, value_text(archive))
 		->type = VALUE_BYTES;
 	TRY(add_object(&r, &secret, "v1", "Secret"));
-	r.objects[0].content = LOSS_OF_OBJECTS; /* Only a copy of the file. */
 	*ret = r.objects;
 	*ret_count = r.count;
 	return NULL;

@@ -3,9 +3,11 @@
 #include "api/machinery/tripod/loss.h"
 
 #include "api/machinery/schema.h"
+#include "api/machinery/tripod/helm_chart.h"
 #include "api/machinery/value.h"
 
-bool loss_kind_contains_objects(const char *api_version, const char *kind)
+/* Whether deleting an object of this kind deletes objects that anybody may have created. */
+static bool contains_objects(const char *api_version, const char *kind)
 {
 	return (strcmp(api_version, "v1") == 0 && strcmp(kind, "Namespace") == 0) ||
 	       (bytes_has_prefix(BYTES_STR(api_version), BYTES_STR("apiextensions.k8s.io/")) &&
@@ -21,6 +23,10 @@ enum loss_content loss_content_of_object(const struct value *object)
 	const char *api_version = value_get_cstr(&a, object, "apiVersion"),
 		   *kind = value_get_cstr(&a, object, "kind");
 
+	/* The archive of a static chart is only a copy of a file. */
+	if (strcmp(api_version, "v1") == 0 && strcmp(kind, "Secret") == 0 &&
+	    value_is(value_get(object, "type"), HELM_STATIC_TYPE))
+		return LOSS_OF_OBJECTS;
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		if (strcmp(kind, kinds[i]) == 0)
 			return LOSS_OF_DATA;
@@ -28,7 +34,7 @@ enum loss_content loss_content_of_object(const struct value *object)
 	/* A custom resource may stand for a database, and a list may have anything. */
 	if (schema_type_gvk(BYTES_STR(api_version), BYTES_STR(kind)).message == NULL ||
 	    bytes_has_prefix(BYTES_STR(api_version), BYTES_STR("tripod.io/")) ||
-	    value_get(object, "items") != NULL || loss_kind_contains_objects(api_version, kind))
+	    value_get(object, "items") != NULL || contains_objects(api_version, kind))
 		return LOSS_OF_DATA;
 	return value_is(value_path(object, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"),
 			"Delete")

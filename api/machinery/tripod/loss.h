@@ -48,7 +48,5 @@ enum loss_verdict loss_judge(const struct loss *l);
 struct value;
 /* What deleting an API object would lose. A kind that Kubernetes does not define counts as data. */
 enum loss_content loss_content_of_object(const struct value *object);
-/* Whether deleting an object of this kind deletes objects that anybody may have created. */
-bool loss_kind_contains_objects(const char *api_version, const char *kind);
 
 #endif

@@ -114,9 +114,13 @@ struct cluster {
 	const char *dir;
 	struct manifest_state state;
 	uint64_t now_ms;
-	struct map objects;  /* "configmaps default/a" */
 	const char *missing; /* A resource that does not exist. */
 	struct buf calls;
+	/* Users' changes of all objects, as JSON members: */
+	const char *metadata, *spec;
+	const char *next_metadata; /* Replaces `metadata` just after the next read. */
+	unsigned version;
+	enum err_code read_error;
 };
 
 static void write_manifest(struct cluster *c, const char *name, const char *text)
@@ -133,6 +137,35 @@ static void remove_manifest(struct cluster *c, const char *name)
 	CHECK(unlink(path) == 0);
 }
 
+static const char *read_object(struct cluster *c, struct arena *arena,
+			       const struct manifest_action *a)
+{
+	const struct manifest_entry *e = &a->record->entries[a->entry];
+	const char *json = arena_printf(
+		arena,
+		"{\"apiVersion\":\"%s\",\"kind\":\"%s\",\"spec\":{%s},"
+		"\"metadata\":{%s\"uid\":\"%s\",\"resourceVersion\":\"%u\"}}",
+		e->api_version, e->kind, c->spec ?: "", c->metadata ?: "", e->name, c->version);
+
+	if (c->next_metadata != NULL) {
+		c->metadata = c->next_metadata;
+		c->next_metadata = NULL;
+		c->version++;
+	}
+	return json;
+}
+
+static bool meets_preconditions(const struct cluster *c, const struct manifest_action *a)
+{
+	scoped_arena arena = { 0 };
+	struct value options;
+
+	CHECK_OK(json_parse(&arena, a->body, &options));
+	CHECK(value_is(value_path(&options, "preconditions.uid"), a->target.name));
+	return value_is(value_path(&options, "preconditions.resourceVersion"),
+			arena_printf(&arena, "%u", c->version));
+}
+
 static void answer_action(struct cluster *c, const struct manifest_action *a)
 {
 	static const char resources[] =
@@ -140,6 +173,7 @@ static void answer_action(struct cluster *c, const struct manifest_action *a)
 		"true},{\"name\":\"namespaces\",\"kind\":\"Namespace\"},{\"name\":\"namespaces/"
 		"status\",\"kind\":\"Namespace\"},"
 		"{\"name\":\"secrets\",\"kind\":\"Secret\"},"
+		"{\"name\":\"statefulsets\",\"kind\":\"StatefulSet\"},"
 		"{\"name\":\"databases\",\"kind\":\"Database\"},"
 		"{\"name\":\"helmcharts\",\"kind\":\"HelmChart\"}]}";
 	scoped_free char *name =
@@ -147,6 +181,7 @@ static void answer_action(struct cluster *c, const struct manifest_action *a)
 			   a->target.ns != NULL ? a->target.ns : "",
 			   a->target.name != NULL ? a->target.name : "");
 	struct manifest_result result = { .message = "refused" };
+	scoped_arena arena = { 0 };
 
 	if (a->type == MANIFEST_DISCOVER && strcmp(a->target.group, "") != 0 && c->missing != NULL)
 		result.code = ERR_NOT_FOUND;
@@ -157,7 +192,14 @@ static void answer_action(struct cluster *c, const struct manifest_action *a)
 						   ".spec.stray: field not declared in schema" };
 	if (a->type == MANIFEST_APPLY)
 		buf_printf(&c->calls, "%s %s\n", a->force ? "force" : "apply", name);
-	if (a->type == MANIFEST_DELETE)
+	if (a->type == MANIFEST_INSPECT) {
+		const char *json = read_object(c, &arena, a);
+
+		result = (struct manifest_result){ c->read_error, "refused", BYTES_STR(json) };
+	}
+	if (a->type == MANIFEST_DELETE && !meets_preconditions(c, a))
+		result.code = ERR_CONFLICT;
+	else if (a->type == MANIFEST_DELETE)
 		buf_printf(&c->calls, "delete %s\n", name);
 	manifest_take_result(&c->state, a, &result, c->now_ms);
 }
@@ -526,7 +568,7 @@ TEST(manifests, delete_only_what_has_left_the_copy_of_the_leader)
 #define DATABASE(name)                                                                             \
 	"{apiVersion: example.com/v1, kind: Database, metadata: {name: " name "}}\n---\n"
 
-TEST(manifests, delete_data_only_when_an_edit_removes_that_very_object)
+TEST(manifests, never_delete_what_may_hold_data)
 {
 	static const struct {
 		const char *before, *after; /* NULL: the file is removed. */
@@ -536,8 +578,9 @@ TEST(manifests, delete_data_only_when_an_edit_removes_that_very_object)
 		{ DATABASE("a"), DATABASE("b"), "Kept a.yaml: Database a", "delete databases" },
 		{ OBJECT("Secret", "a"), OBJECT("Secret", "b"), "Kept a.yaml: Secret a",
 		  "delete secrets" },
-		{ DATABASE("a") MAP("a"), MAP("a"), "delete databases /a", "Kept" },
-		{ OBJECT("Secret", "a") MAP("a"), MAP("a"), "delete secrets /a", "Kept" },
+		{ DATABASE("a") MAP("a"), MAP("a"), "Kept a.yaml: Database a", "delete databases" },
+		{ OBJECT("Secret", "a") MAP("a"), MAP("a"), "Kept a.yaml: Secret a",
+		  "delete secrets" },
 		{ DATABASE("a") MAP("a"), NULL, DELETES " default/a", "delete databases" },
 		{ OBJECT("Secret", "a"), NULL, "Kept a.yaml: Secret a", "delete secrets" },
 		{ OBJECT("Namespace", "a"), NULL, "Kept a.yaml: Namespace a", "delete namespaces" },
@@ -564,40 +607,53 @@ TEST(manifests, delete_data_only_when_an_edit_removes_that_very_object)
 	}
 }
 
-TEST(manifests, keep_the_data_of_a_file_that_is_skipped_emptied_or_on_another_master)
+#define STATEFUL_SET "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: a}}\n---\n"
+#define KEEP         "\"annotations\":{\"helm.sh/resource-policy\":\"keep\"},"
+
+TEST(manifests, judge_the_object_in_the_cluster)
 {
 	static const struct {
-		const char *file, *text; /* NULL: the next leader lacks b.yaml. */
-	} ways[] = { { "b.yaml.skip", "" }, { "b.yaml", "# nothing\n" }, { NULL, NULL } };
-	static const struct {
-		const char *text, *expected;
+		const char *metadata, *spec, *next_metadata;
+		enum err_code read_error;
+		const char *expected;
 	} cases[] = {
-		{ DATABASE("shop"), "Kept a.yaml: Database shop" },
-		{ DATABASE("other"), "delete databases /shop" },
+		{ .expected = "delete statefulsets /a\n" },
+		{ .metadata = KEEP, .expected = "because it has the annotation" },
+		{ .spec = "\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"Delete\"}",
+		  .expected = "because it may hold data" },
+		{ .next_metadata = KEEP, .expected = "because it has the annotation" },
+		{ .next_metadata = "\"labels\":{},", .expected = "delete statefulsets /a\n" },
+		{ .spec = "{", .expected = "because it cannot be read" },
+		{ .read_error = ERR_UNAVAILABLE, .expected = "" },
+		{ .read_error = ERR_NOT_FOUND, .expected = "" },
 	};
 	scoped_arena a = { 0 };
 
-	for (size_t w = 0; w < ARRAY_SIZE(ways); w++) {
-		for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-			struct cluster c = { test_dir(), { "m1" }, .now_ms = 1000 };
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct cluster c = { test_dir(),
+				     { "m1" },
+				     .now_ms = 1000,
+				     .metadata = cases[i].metadata,
+				     .spec = cases[i].spec,
+				     .next_metadata = cases[i].next_metadata,
+				     .read_error = cases[i].read_error };
+		const char *calls;
 
-			write_manifest(&c, "a.yaml", DATABASE("shop") MAP("one"));
-			write_manifest(&c, "b.yaml", cases[i].text);
-			run_seconds(&c, &a, 3);
-			if (ways[w].file != NULL) {
-				write_manifest(&c, ways[w].file, ways[w].text);
-			} else {
-				change_leader(&c, "m2");
-				remove_manifest(&c, "b.yaml");
-			}
-			run_seconds(&c, &a, 5);
-			write_manifest(&c, "a.yaml", MAP("one"));
-			CHECK(strstr(run_seconds(&c, &a, 5), cases[i].expected) != NULL);
-			if (ways[w].file != NULL)
-				remove_manifest(&c, ways[w].file);
-			manifest_state_deinit(&c.state);
-			buf_deinit(&c.calls);
-		}
+		write_manifest(&c, "a.yaml", STATEFUL_SET);
+		run_seconds(&c, &a, 3);
+		remove_manifest(&c, "a.yaml");
+		calls = run_seconds(&c, &a, 9);
+		if (strstr(calls, cases[i].expected) == NULL ||
+		    (strstr(calls, "delete statefulsets") != NULL &&
+		     strcmp(calls, cases[i].expected) != 0))
+			test_fail(__FILE__, __LINE__, "case %zu: %s", i, calls);
+		/* Only a failed read is left to be repeated. */
+		c.read_error = ERR_OK;
+		CHECK_STR(run_seconds(&c, &a, 60),
+			  cases[i].read_error == ERR_UNAVAILABLE ? "delete statefulsets /a\n" : "");
+		CHECK_INT(c.state.record_count, 0);
+		manifest_state_deinit(&c.state);
+		buf_deinit(&c.calls);
 	}
 }
 
