@@ -187,6 +187,20 @@ static bool is_wanted(const struct volume_view *v)
 	       !v->record->is_restored;
 }
 
+/*
+ * After a restore, the holders report their stamps at different times, and a member that left would
+ * keep a report that may be the highest. So all members stay until the stamps are compared, or the
+ * array stops.
+ */
+static bool can_keep_members(const struct volume_view *v)
+{
+	for (size_t i = 0; i < v->facts->gate_count; i++)
+		if (!is_recorded(v, &v->facts->gates[i]) ||
+		    v->facts->gates[i].state == GATE_FAILING)
+			return false;
+	return true;
+}
+
 /* A copy that has failed may have lost its cache, so the mounted file system cannot use it again. */
 static bool has_lost_all_copies(const struct volume_view *v)
 {
@@ -633,6 +647,11 @@ static void keep_array(const struct volume_turn *t)
 	if (!is_sound || v->is_busy[LANE_ARRAY] || v->is_busy[LANE_EJECT] ||
 	    t->effects->jobs[LANE_EJECT].type != JOB_NONE)
 		return;
+	/* No copy joins, since it may have the newest data. The stamps must show who left before. */
+	if (v->record->is_restored) {
+		flush_members(t);
+		return;
+	}
 	/* The record must not promise consistent data of a copy that is being overwritten. */
 	COPIES_FOR(c, v->record)
 		if (c->stale_s != 0 && gate_of(v, c) != NULL)
@@ -770,6 +789,7 @@ void writer_step(const struct volume_turn *t)
 		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
 	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed &&
 			       !must_take_anew(v, m) &&
+			       (!v->record->is_restored || can_keep_members(v)) &&
 			       !(v->record->is_suspect && check_demands_remount(t));
 
 	watch_progress(t);
@@ -786,7 +806,7 @@ void writer_step(const struct volume_turn *t)
 		stop_array(t);
 	} else if (continues) {
 		check_step(t, is_overwrite_due(v));
-		if (count_sources(v, true) > 0) {
+		if (count_sources(v, true) > 0 && !v->record->is_restored) {
 			m->awaiting_ms = m->awaiting_ms ?: v->now_ms;
 			record_copies(t);
 		}

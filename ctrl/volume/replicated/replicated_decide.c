@@ -752,7 +752,7 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		if (r->is_restored && lacks_stamp(c, s))
 			buf_printf(&text,
 				   "; the masters were restored, and node %s may have the newest "
-				   "data: start it, "
+				   "data: start it, upgrade it if it runs an earlier release, "
 				   "or delete its Node",
 				   c->node);
 		else if (c->state != COPY_REMOVED || s->is_deleted)

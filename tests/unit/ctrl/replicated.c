@@ -595,7 +595,8 @@ TEST(replicated, after_a_restore_the_copy_with_the_highest_stamp_is_current)
 			got[c - r.copies] = "sycr"[c->state];
 		if (strcmp(got, cases[i].want ?: cases[i].copies) != 0 ||
 		    r.is_restored != (cases[i].want == NULL) ||
-		    r.is_restored != (strstr(r.message, "node b may have the newest") != NULL))
+		    r.is_restored != (strstr(r.message, "node b may have the newest") != NULL) ||
+		    r.is_restored != (strstr(r.message, "upgrade it") != NULL))
 			test_fail(__FILE__, __LINE__, "case %zu: %s, %s", i, got, r.message);
 	}
 }

@@ -931,6 +931,42 @@ TEST(replicated_step, a_loop_device_of_an_earlier_agent_is_renewed_while_all_cop
 	}
 }
 
+TEST(replicated_step, after_a_restore_no_member_joins_or_leaves_before_the_stamps_are_compared)
+{
+	enum { RETURNS, FAILS, IS_UNRECORDED, WAS_DROPPED, CASES };
+
+	for (int b = 0; b < CASES; b++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		s.view.is_in_use = s.facts.is_write_pending = true;
+		CHECK_INT(next_job(&s, LANE_ARRAY), JOB_FLUSH);
+		end_job(&s, LANE_ARRAY, NULL, 0);
+		replicated_mark_restored(&s.record, 100);
+		if (b != RETURNS) {
+			s.record.copies[1].state = COPY_CURRENT;
+			s.facts.gates[s.facts.gate_count++] =
+				(struct gate_facts){ 3, b == IS_UNRECORDED ? 9 : 5,
+						     b == FAILS         ? GATE_HOLDING
+						     : b == WAS_DROPPED ? GATE_FAILING
+									: GATE_OPEN,
+						     MEMBER_IN_SYNC };
+		}
+		CHECK_INT(next_job(&s, LANE_ARRAY), b >= IS_UNRECORDED ? JOB_STOP : JOB_NONE);
+		CHECK_INT(s.effects.kills_pods, b >= IS_UNRECORDED);
+		CHECK_INT(s.effects.record.copies[1].state, s.record.copies[1].state);
+		CHECK_INT(s.effects.record.copies[1].session, 5);
+		if (b == FAILS) {
+			CHECK(!s.effects.marks_active && s.effects.failed_gates.count == 0);
+			s.record.is_restored = false;
+			next_job(&s, LANE_ARRAY);
+			CHECK_INT(s.effects.record.copies[1].state, COPY_STALE);
+		}
+		arena_deinit(&s.arena);
+	}
+}
+
 TEST(replicated_step, after_a_restore_a_node_reports_its_stamp_and_starts_no_array)
 {
 	struct scene s;
