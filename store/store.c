@@ -47,9 +47,6 @@
 /* A witness seldom reads its log, and has an index in memory for each entry of its segments. */
 #define WITNESS_CACHE_BYTES   ((size_t)64 * 1024)
 #define WITNESS_SEGMENT_BYTES (4u * 1024 * 1024)
-/* Keeps the blocks of SQLite's state.db-shm while the store is closed, for a start on a full disk. */
-#define SHM_SPARE_FILE  "spare-shm"
-#define SHM_SPARE_BYTES 32768
 
 void store_fail(struct store *s, struct err *e)
 {
@@ -195,7 +192,7 @@ static void on_idle(void *data)
 		continue_closing(s);
 }
 
-/* Files of transfers that an earlier process did not finish, and the space that it has kept. */
+/* Files of transfers that an earlier process did not finish, and space that an earlier release kept. */
 static struct err *remove_leftovers(struct store *s)
 {
 	const char **names;
@@ -205,7 +202,7 @@ static struct err *remove_leftovers(struct store *s)
 	TRY(s->disk->ops->list(s->disk, &s->scratch, &names, &n));
 	for (size_t i = 0; i < n; i++) {
 		if (strncmp(names[i], "snapshot-", 9) == 0 ||
-		    strncmp(names[i], "backup-", 7) == 0 || strcmp(names[i], SHM_SPARE_FILE) == 0)
+		    strncmp(names[i], "backup-", 7) == 0 || strcmp(names[i], "spare-shm") == 0)
 			TRY(s->disk->ops->unlink(s->disk, names[i]));
 	}
 	return NULL;
@@ -566,17 +563,6 @@ static void stop_timers(struct store *s)
 	loop_later_cancel(s->loop, &s->raft.turn);
 }
 
-static struct err *keep_space_for_start(struct disk *disk)
-{
-	struct disk_file *f;
-	struct err *e;
-
-	TRY(disk->ops->open(disk, SHM_SPARE_FILE, true, &f));
-	e = f->ops->allocate(f, SHM_SPARE_BYTES);
-	f->ops->close(f);
-	return e;
-}
-
 /* The log is complete: records its end and frees log and state. */
 static void close_log(struct store *s)
 {
@@ -593,7 +579,6 @@ static void close_log(struct store *s)
 	}
 	state_close(s->state);
 	s->state = NULL;
-	err_free(keep_space_for_start(s->disk));
 	s->close_step = CLOSE_TRANSPORT;
 	s->failed = true; /* Late messages must not find the freed core. */
 	s->transport->ops->stop(s->transport, transport_stopped, s);

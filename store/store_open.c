@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wiring: opens a store on the real disk and network, and repairs one that is damaged. */
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <urcu/urcu-memb.h>
 
@@ -66,10 +68,16 @@ static struct err *check_database_exists(const char *dir)
 {
 	scoped_free char *database = mem_printf("%s/state.db", dir);
 	scoped_free char *its_log = mem_printf("%s/state.db-wal", dir);
+	scoped_fd fd = -1;
+	uint8_t first;
 	struct stat st;
 
-	if (stat(database, &st) != 0 && errno == ENOENT && stat(its_log, &st) == 0 &&
-	    st.st_size > 0)
+	if (stat(database, &st) == 0 || errno != ENOENT || stat(its_log, &st) != 0 ||
+	    st.st_size == 0)
+		return NULL;
+	fd = open(its_log, O_RDONLY | O_CLOEXEC);
+	/* A clean stop leaves a log without header, which has no rows. */
+	if (read(fd, &first, 1) != 1 || first != 0 || unlink(its_log) != 0)
 		return err_new(ERR_CORRUPT, "the database '%s' is missing", database);
 	return NULL;
 }

@@ -34,9 +34,25 @@ static pid_t read_pid(const char *path)
 	scoped_fd fd = open(path, O_RDONLY | O_CLOEXEC);
 	char text[32] = "";
 
-	if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0)
+	if (readlink(path, text, sizeof(text) - 1) <= 0 &&
+	    (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0))
 		return 0;
 	return (pid_t)strtol(text, NULL, 10);
+}
+
+/* A full disk must not prevent a start. A short symbolic link needs no block. */
+static struct err *write_pid(const char *path, pid_t pid)
+{
+	scoped_free char *line = mem_printf("%d\n", (int)pid);
+	struct err *e = file_replace(path, BYTES_STR(line), 0644);
+
+	if (e == NULL || e->code != ERR_NO_SPACE)
+		return e;
+	unlink(path);
+	if (symlink(line, path) != 0)
+		return e;
+	err_free(e);
+	return NULL;
 }
 
 static bool is_pending(pid_t pid, int number)
@@ -147,7 +163,7 @@ struct err *host_daemon_start(const struct host_daemon *d, pid_t *ret_pid)
 	scoped_fd log = open(d->log_file, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
 	scoped_fd null = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	scoped_fd release = -1, released = -1;
-	char text[32];
+	char byte;
 	int gate[2];
 	pid_t pid;
 
@@ -163,12 +179,11 @@ struct err *host_daemon_start(const struct host_daemon *d, pid_t *ret_pid)
 	/* No daemon runs without its pid file, even if this command is killed. */
 	if (pid == 0) {
 		close(release);
-		if (read(released, text, 1) != 1)
+		if (read(released, &byte, 1) != 1)
 			_exit(127);
 		start_child(d, log, null);
 	}
-	snprintf(text, sizeof(text), "%d\n", (int)pid);
-	TRY(file_replace(d->pid_file, BYTES_STR(text), 0644));
+	TRY(write_pid(d->pid_file, pid));
 	*ret_pid = pid;
 	return fd_write(release, BYTES_STR("\n"));
 }

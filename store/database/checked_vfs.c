@@ -319,6 +319,14 @@ static int on_write(sqlite3_file *file, const void *data, int len, sqlite3_int64
 				     : write_database(file, data, len, offset);
 }
 
+/* SQLite takes a log without a valid header as empty. */
+static int clear_log_header(sqlite3_file *file)
+{
+	static const uint8_t zeros[FIRST_FRAME_PAGE - FRAME_HEADER_BYTES];
+
+	return BASE(file, xWrite, zeros, sizeof(zeros), 0) ?: BASE(file, xSync, SQLITE_SYNC_NORMAL);
+}
+
 static int on_truncate(sqlite3_file *file, sqlite3_int64 size)
 {
 	const struct checked_file *f = file_of(file);
@@ -330,6 +338,9 @@ static int on_truncate(sqlite3_file *file, sqlite3_int64 size)
 	pthread_mutex_unlock(&known_lock);
 	/* Each checkpoint does this, which would free the blocks beyond the end (store/space.c). */
 	if (BASE(file, xFileSize, &before) == SQLITE_OK && before == size)
+		return SQLITE_OK;
+	if (f->is_log && size == 0 && f->vfs->keeps_log_blocks &&
+	    clear_log_header(file) == SQLITE_OK)
 		return SQLITE_OK;
 	return BASE(file, xTruncate, size);
 }

@@ -23,6 +23,7 @@ struct checked_vfs {
 	/* Set when the database is opened, from its header. An empty file gets checksums. */
 	bool has_checksums;
 	bool is_only_writer; /* Set by the caller: a page must stay as this process has read it. */
+	bool keeps_log_blocks; /* The log is emptied without being cut. */
 	char name[32];
 	bool accepts_damage; /* Pages are not verified. For a reader that checks the state's hash. */
 };

@@ -34,6 +34,8 @@
 
 #define IN_MEMORY_BYTES (INT64_C(8) << 20) /* A larger database is rebuilt in a temporary file. */
 #define PROGRESS_EVERY  10000              /* Instructions of SQLite's virtual machine. */
+#define SHM_CUT_BYTES   3                  /* See unixLockSharedMemory in SQLite. */
+#define SHM_HELD_BYTES  ((off_t)128 << 10) /* Indexes a log of 64 MiB. */
 
 static const char *const sql_text[SQL_COUNT] = {
 	[SQL_BEGIN] = "BEGIN",
@@ -170,6 +172,10 @@ static int on_progress(void *data)
 	return 0;
 }
 
+/*
+ * As root, each connection sets the owner of SQLite's log, which writes its inode. Backups open one
+ * every 20 s, also while nothing else is written.
+ */
 static int chown_if_different(int fd, uid_t uid, gid_t gid)
 {
 	struct stat st;
@@ -180,15 +186,31 @@ static int chown_if_different(int fd, uid_t uid, gid_t gid)
 }
 
 /*
- * As root, each connection sets the owner of SQLite's log, which writes its inode. Backups open one
- * every 20 s, also while nothing else is written.
+ * The first connection clears state.db-shm by cutting it to a few bytes, and a full disk would not
+ * give those blocks back. Zeros have the same effect, and also allocate what a longer log needs.
  */
-static void replace_chown(void)
+static int truncate_or_clear(int fd, off_t length)
+{
+	static const uint8_t zeros[4096];
+	struct stat st;
+	off_t at = 0;
+
+	if (length != SHM_CUT_BYTES || fstat(fd, &st) != 0)
+		return ftruncate(fd, length);
+	while (at < max(st.st_size, SHM_HELD_BYTES) &&
+	       pwrite(fd, zeros, sizeof(zeros), at) == sizeof(zeros))
+		at += (off_t)sizeof(zeros);
+	return at >= st.st_size ? 0 : ftruncate(fd, length);
+}
+
+static void replace_system_calls(void)
 {
 	sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
 
-	if (vfs != NULL && vfs->iVersion >= 3 && vfs->xSetSystemCall != NULL)
-		vfs->xSetSystemCall(vfs, "fchown", (sqlite3_syscall_ptr)chown_if_different);
+	if (vfs == NULL || vfs->iVersion < 3 || vfs->xSetSystemCall == NULL)
+		return;
+	vfs->xSetSystemCall(vfs, "fchown", (sqlite3_syscall_ptr)chown_if_different);
+	vfs->xSetSystemCall(vfs, "ftruncate", (sqlite3_syscall_ptr)truncate_or_clear);
 }
 
 struct err *sql_open(const char *path, const char *vfs, int flags, struct sql *ret)
@@ -201,7 +223,7 @@ struct err *sql_open(const char *path, const char *vfs, int flags, struct sql *r
 
 	if (base == NULL)
 		return err_new(ERR_INTERNAL, "no such file system: %s", vfs);
-	pthread_once(&once, replace_chown);
+	pthread_once(&once, replace_system_calls);
 	s.vfs = checked_vfs_new(base);
 	rc = sqlite3_open_v2(path, &s.db, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE,
 			     s.vfs->name);
@@ -542,6 +564,15 @@ static struct database_batch *job_cancel(struct database *db)
 	return batch;
 }
 
+/* Closing would delete the log and its index, whose blocks a start on a full disk needs (space.c). */
+static void keep_log_files(struct sql *s)
+{
+	int persists = 1;
+
+	sqlite3_file_control(s->db, "main", SQLITE_FCNTL_PERSIST_WAL, &persists);
+	s->vfs->keeps_log_blocks = true;
+}
+
 void database_close(struct database *db)
 {
 	struct database_batch *batches[3] = { db->retry, NULL, db->pending };
@@ -562,6 +593,7 @@ void database_close(struct database *db)
 		database_batch_free(batches[i]);
 	}
 	database_readers_close(db, false);
+	keep_log_files(&db->sql);
 	sql_close(&db->sql, e != NULL);
 	if (e != NULL && e->code != ERR_NO_SPACE)
 		db->config.on_fatal(db->config.data, e);

@@ -26,6 +26,8 @@ static struct err *copy_over(sqlite3_file *f, uint8_t *buf)
 		int len = (int)min((sqlite3_int64)REDO_BYTES, size - at);
 
 		rc = f->pMethods->xRead(f, buf, len, at);
+		if (rc == SQLITE_OK && at == 0 && buf[0] == 0)
+			break; /* A clean stop has emptied it, and kept only its blocks. */
 		if (rc == SQLITE_OK)
 			rc = f->pMethods->xWrite(f, buf, len, at);
 	}
