@@ -43,6 +43,8 @@
 #include "net/link/link_change.h"
 #include "cli/grammar/confirm.h"
 #include "daemon/client/terminal.h"
+#include "store/repair/repair.h"
+#include "store/state.h"
 #include "workers/order/upgrade.h"
 
 /* The kernel of a node without IPv6 addresses may lack IPv6. */
@@ -311,6 +313,72 @@ static bool owns_data(struct installation *m, enum installation_daemon d, const 
 	return installation_has(m, d) && strcmp(configured, path) == 0;
 }
 
+/* What a master makes in its directory, besides the files of store_owns_file. */
+static const char *const master_names[] = {
+	"alerts.json",
+	"api.sock",
+	"archives",
+	BACKUP_DIRECTORY,
+	"backup-[0-9]*-[0-9]*.db*",
+	"before-recovery",
+	"certificate.draft",
+	"import.??????",
+	"incoming-*",
+	"lock",
+	"master.crashes",
+	"master.format",
+	"master.format.damaged",
+	"meta.new",
+	"peer.crt",
+	"peer.key",
+	"pki",
+	"replay",
+	"restart-ordered",
+	"restart-pending",
+	RESTORE_STAGED_STORE,
+	"snapshot-*",
+	"state.db",
+	"state.db-journal",
+	"state.db-shm",
+	"state.db-wal",
+	"state.db.new*",
+	STORE_REBUILT_FILE "*",
+	STORE_ASIDE_PREFIX "[0-9]*.*",
+	STORE_WITNESS_FILE,
+	"witness.crt",
+	"witness.key",
+	PREFLIGHT_PREFIX "??????",
+};
+
+static bool is_masters_own(struct arena *a, const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(master_names); i++) {
+		if (fnmatch(master_names[i], name, 0) == 0 ||
+		    fnmatch(arena_printf(a, "%s.*.tmp", master_names[i]), name, 0) == 0)
+			return true;
+	}
+	/* The store would also take a user's state.db.old. */
+	return store_owns_file(name) && fnmatch("state.db*", name, 0) != 0;
+}
+
+/* What the master has not made may be data, and stays. */
+static struct err *remove_master_data(struct arena *a, const char *path)
+{
+	scoped_dir *dir = opendir(path);
+
+	if (dir == NULL && errno != ENOENT && errno != ENOTDIR)
+		return err_errno(errno, "cannot read %s", path);
+	DIR_FOR(d, dir) {
+		if (is_masters_own(a, d->d_name))
+			TRY(disk_remove_at(dirfd(dir), d->d_name));
+		else if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0)
+			progress("%s/%s is kept, since it may hold data", path,
+				 terminal_printable(a, d->d_name));
+	}
+	(void)!rmdir(path);
+	return NULL;
+}
+
 /* The data directory may be shared, such as /var: of run/ and log/ only the daemon's files go. */
 static struct err *remove_data(struct installation *m, enum installation_daemon d,
 			       bool delete_volumes)
@@ -330,7 +398,8 @@ static struct err *remove_data(struct installation *m, enum installation_daemon 
 			 backups);
 	remove_matching(installation_data(m, "run"), run);
 	remove_matching(installation_data(m, "log"), log);
-	return d == INSTALLATION_AGENT ? agent_data_remove(m, delete_volumes) : disk_remove(path);
+	return d == INSTALLATION_AGENT ? agent_data_remove(m, delete_volumes)
+				       : remove_master_data(&m->arena, path);
 }
 
 static struct err *remove_files(struct installation *m, bool delete_volumes)
