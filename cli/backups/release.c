@@ -65,7 +65,7 @@ static struct err *confirm_takeover(const struct call *call, const struct master
 				   name, found_at));
 }
 
-/* `init` has written it as for a master without a virtual IP. */
+/* `init` has written it as for a master without a virtual IP. [fields: unchecked] */
 static struct err *adopt_virtual_ip(struct arena *a, const char *master_file)
 {
 	struct value config, held;

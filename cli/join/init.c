@@ -293,6 +293,16 @@ static struct err *print_next_steps(struct installation *m, const struct setup *
 	return NULL;
 }
 
+/* The virtual IP of a restored cluster is the original's until the release. [fields: unchecked] */
+static struct err *write_kubeconfig(struct installation *m, const struct setup *s,
+				    struct setup_cluster c, enum hold hold)
+{
+	c.settings = value_copy_shallow(&m->arena, &c.settings);
+	if (hold == HOLD_RESTORE)
+		value_remove(&c.settings, "virtualIP");
+	return setup_write_kubeconfig(m, s, &c);
+}
+
 /* The agent of a held cluster would never become ready. `tripod cluster release` starts it. */
 static struct err *start_node(struct installation *m, const struct setup *s, enum hold hold)
 {
@@ -350,9 +360,7 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	TRY(names_add(installation_config(m, "master.json"), &names));
 	progress("master %s is ready at %s", o->setup.name, o->setup.address);
 	TRY(held_ask_installed(m, &hold));
-	if (hold == HOLD_RESTORE) /* It is still that of the original. */
-		value_remove(&c.settings, "virtualIP");
-	TRY(setup_write_kubeconfig(m, &o->setup, &c));
+	TRY(write_kubeconfig(m, &o->setup, c, hold));
 	if (installation_has(m, INSTALLATION_AGENT))
 		TRY(start_node(m, &o->setup, hold));
 	TRY(own_backups_introduce(installation_config(m, "master.json")));
