@@ -15,7 +15,6 @@
 #include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "base/ip.h"
-#include "cli/client/held.h"
 #include "daemon/address/identify.h"
 #include "proto/out/tripod/join.pb-c.h"
 #include "daemon/client/terminal.h"
@@ -57,6 +56,11 @@ static struct err *add_recorded_members(struct announcement *an, bool *ret_has_l
 
 	TRY(installation_master(an->machine, &own));
 	TRY(request_status(&own, a, &status));
+	/* The machines of the original cluster would obey a held one. */
+	if (status->self != NULL && status->self->hold[0] != '\0')
+		return err_new(ERR_CONFLICT,
+			       "the cluster is held, so only this machine has changed: to tell the "
+			       "others, repeat the command after 'tripod cluster release'");
 	*ret_has_leader = status->ready;
 	for (size_t i = 0; i < status->n_member; i++) {
 		const Tripod__V1__MemberStatus *member = status->member[i];
@@ -301,14 +305,8 @@ static size_t print_failures(const struct announcement *an, const struct moved_m
 
 struct err *announce_addresses(struct announcement *an)
 {
-	enum hold hold;
 	size_t left;
 
-	TRY(held_ask_installed(an->machine, &hold));
-	if (hold != HOLD_NONE) /* The machines of the original cluster would obey. */
-		return err_new(ERR_CONFLICT,
-			       "the cluster is held, so only this machine has changed: to tell the "
-			       "others, repeat the command after 'tripod cluster release'");
 	TRY(tell_members(an));
 	left = print_failures(an, &an->members);
 	TRY(tell_nodes(an));

@@ -159,6 +159,11 @@ size_t store_watch_next(struct store_watch *w, struct store_event *events, size_
 	return n;
 }
 
+int64_t store_watch_progress(const struct store_watch *w)
+{
+	return w->store->revision;
+}
+
 static void remove_watch(struct store_watch *w)
 {
 	for (size_t i = 0; i < WATCHES_MAX; i++) {
