@@ -105,8 +105,8 @@ static struct err *keep_recovery_key(struct reviewer *r)
 	const struct restore_review *o = r->options;
 	struct backup_settings settings;
 	struct recovery_key own;
+	struct value secret = value_null();
 	struct bytes defaults;
-	struct value secret;
 	scoped_err struct err *e = recovery_key_load(o->pki, &own);
 
 	if (e != NULL)

@@ -70,7 +70,8 @@ static struct err *set_value(struct call *call, const struct command_option *o, 
 	if ((text == NULL) != (o->type == OPTION_FLAG))
 		return err_new(ERR_BAD_REQUEST, "%s %s value", what,
 			       text == NULL ? "requires a" : "takes no");
-	if (o->of_context && text[0] == '\0') /* kubectl too takes `-n ''` as not given. */
+	/* kubectl too takes `-n ''` as not given. */
+	if (o->of_context && text != NULL && text[0] == '\0')
 		return NULL;
 	/* The message lacks the values, which may be tokens. */
 	if (o->type != OPTION_LIST && text != NULL && v->typed != NULL &&
