@@ -24,7 +24,7 @@
 /* Renames x.log.3 to x.log.4 and so on, and x.log to x.log.1. With the new x.log, `files_max` stay. */
 static struct err *rename_logs(struct arena *a, const char *path, int files_max)
 {
-	/* A rotation that has failed has made room already. */
+	/* Without x.log.1, an earlier attempt has shifted the older files already. */
 	const int last = access(arena_printf(a, "%s.1", path), F_OK) == 0 ? files_max - 1 : 1;
 	int excess = files_max;
 
@@ -71,7 +71,7 @@ static struct err *check_log(struct container_run *c)
 	container_runtime_args(c, &rc, &a);
 	/* A link leads to a file of Docker, which only Docker can rotate. */
 	if (lstat(rc.log_path, &st) != 0) {
-		/* A deleted log would grow without limit, and nobody could read it. */
+		/* The runtime keeps writing to a deleted file, so it must open a new one. */
 		if (errno != ENOENT)
 			return err_errno(errno, "cannot read %s", rc.log_path);
 		/* A second request would replace the file that the first one creates. */

@@ -290,9 +290,9 @@ static struct err *review_volumes(struct reviewer *r)
 	progress("volumes that were created after that time keep their storage, but have no "
 		 "object: create a PersistentVolume for each that you need");
 	if (value_count(&r->replicated) > 0)
-		progress("warning: replicated volumes wait for all nodes that have a copy, to find "
-			 "the "
-			 "newest one. Start those nodes, and delete the Nodes of lost machines");
+		progress(
+			"warning: replicated volumes wait for all nodes that have a copy, to find "
+			"the newest one. Start those nodes, and delete the Nodes of lost machines");
 	return NULL;
 }
 

@@ -77,9 +77,7 @@ struct err *takeover_prepare(void *data, const char *database)
 
 void takeover_explain_hold(void)
 {
-	printf("The cluster is held, as for a rehearsal: it serves its API, but no node, and "
-	       "leaves\n"
-	       "the bucket and the virtual IP alone. If it replaces the original cluster, run "
-	       "this\n"
-	       "while its master runs:\n\n  tripod cluster release\n\n");
+	printf("The cluster is held, as for a rehearsal: it serves its API, but no node, and\n"
+	       "leaves the bucket and the virtual IP alone. If it replaces the original cluster,\n"
+	       "run this while its master runs:\n\n  tripod cluster release\n\n");
 }

@@ -115,8 +115,8 @@ static struct err *explain_mismatch(const struct joiner *j, struct err *e)
 }
 
 /*
- * A master that is too old would admit this machine, whose daemons then refuse it. No answer is no
- * error, since a cluster may refuse anonymous requests. [fields: unchecked]
+ * A master that is too old would admit this machine, which could not work with it. A missing
+ * answer is no error, since a cluster may refuse anonymous requests. [fields: unchecked]
  */
 static struct err *check_release(struct joiner *j)
 {

@@ -12,7 +12,10 @@
 
 #define INGRESS_ACME_FILE "acme.map"
 
-/* Who may use which names. NULL: not known, so no issued certificate is used. */
+/*
+ * The setting that says which namespaces may use certificates for which domains. NULL: the table
+ * lacks it, so no certificate from ACME is used.
+ */
 const struct acme_settings *ingress_acme_read_rights(struct arena *a,
 						     const struct gateway_rows *rows);
 
