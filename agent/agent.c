@@ -94,6 +94,26 @@ static void on_usage(void *data, Tripod__V1__Usage *usage)
 	session_send_usage(a->session, usage);
 }
 
+static void send_barrier(void *data, int64_t wanted, int64_t applied)
+{
+	struct agent *a = data;
+
+	session_send_barrier(a->session, wanted, applied);
+}
+
+/* A hollow node has no rules to apply. */
+static void on_barrier(void *data, int64_t wanted, int64_t applied)
+{
+	struct agent *a = data;
+
+	if (a->closing.has_begun)
+		return;
+	if (a->machine != NULL)
+		machine_receive_barrier(a->machine, wanted, applied);
+	else
+		send_barrier(a, 0, wanted);
+}
+
 static void try_other_master(void *data)
 {
 	struct agent *a = data;
@@ -273,6 +293,7 @@ static struct err *open_session(struct agent *a)
 						.on_ca = on_ca,
 						.on_order = c->on_order != NULL ? on_order : NULL,
 						.on_settings = on_settings,
+						.on_barrier = on_barrier,
 						.data = a,
 						.masters_file = c->masters_file,
 						.fallback_server = c->keys->fallback_server,
@@ -309,6 +330,7 @@ static struct err *open_machine(struct agent *a)
 	machine.tunnel_socket = a->tunnel_socket;
 	machine.on_change = on_machine_change;
 	machine.send_usage = on_usage;
+	machine.send_barrier = send_barrier;
 	machine.try_other_master = try_other_master;
 	machine.find_master = find_master;
 	machine.data = a;

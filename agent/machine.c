@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "agent/network/bgp/bgp.h"
+#include "agent/network/departure/departures.h"
 #include "agent/runtime/cri/cri.h"
 #include "agent/storage/csi/csi_mounts.h"
 #include "agent/storage/csi/csi_plugins.h"
@@ -210,6 +211,31 @@ static void open_ingress(struct machine *m)
 					  .policies = network_policies(m->network),
 					  .dir = join_path(m, c->keys->dir, "ingress"),
 					  .v6 = network_keys_address(c->keys, true) != NULL });
+}
+
+static bool has_applied(void *data, int64_t revision)
+{
+	const struct machine *m = data;
+
+	return network_has_applied(m->network, revision) &&
+	       (m->ingress == NULL || ingress_has_applied(m->ingress, revision));
+}
+
+static void send_barrier(void *data, int64_t wanted, int64_t applied)
+{
+	const struct machine *m = data;
+
+	m->config.send_barrier(m->config.data, wanted, applied);
+}
+
+static void open_departures(struct machine *m)
+{
+	m->departures = departures_new(
+		&(struct departures_config){ .loop = m->config.loop,
+					     .services = network_services(m->network),
+					     .has_applied = has_applied,
+					     .send = send_barrier,
+					     .data = m });
 }
 
 static const struct traffic_totals *find_traffic(const struct machine *m)
@@ -586,6 +612,7 @@ static struct err *open_pods(struct machine *m)
 				       .images = m->images,
 				       .volumes = m->volumes,
 				       .network = network_pods(m->network),
+				       .traffic = departures_for_pods(m->departures),
 				       .fencer = m->fencer,
 				       .devices = devices_for_pods(m->devices),
 				       .dir = c->keys->dir,
@@ -670,6 +697,7 @@ static struct err *open_all(struct machine *m)
 	TRY(open_network(m));
 	open_bgp(m);
 	open_ingress(m);
+	open_departures(m);
 	open_fencing(m);
 	open_devices(m);
 	TRY(open_storage(m));
@@ -754,6 +782,8 @@ static void close_next(struct machine *m)
 	CLOSE_IF_OPEN(m, test_pod, test_pod_close);
 	CLOSE_IF_OPEN(m, static_pods, static_pods_close);
 	CLOSE_IF_OPEN(m, pods, agent_pods_close);
+	departures_free(m->departures);
+	m->departures = NULL;
 	CLOSE_IF_OPEN(m, local_paths, local_paths_close);
 	CLOSE_IF_OPEN(m, volumes, volumes_close);
 	CLOSE_IF_OPEN(m, csi_mounts, csi_mounts_close);
@@ -841,6 +871,12 @@ void machine_event(struct machine *m, const struct client_event *event)
 	case CLIENT_PROGRESS:
 		break;
 	}
+}
+
+void machine_receive_barrier(struct machine *m, int64_t wanted, int64_t applied)
+{
+	if (m->departures != NULL)
+		departures_receive(m->departures, wanted, applied);
 }
 
 void machine_reconfigure(struct machine *m, const struct config_agent *keys)

@@ -36,6 +36,8 @@ struct machine_config {
 	void (*on_change)(void *data);
 	/* Sends resource metrics to the masters (agent/node/usage/node_usage.h). */
 	void (*send_usage)(void *data, Tripod__V1__Usage *usage);
+	/* See struct departures_config. */
+	void (*send_barrier)(void *data, int64_t wanted, int64_t applied);
 	/* The present master is too slow for the lease of fencing. */
 	void (*try_other_master)(void *data);
 	const char *(*find_master)(void *data); /* As in struct images_config. */
@@ -53,6 +55,8 @@ void machine_reconfigure(struct machine *m, const struct config_agent *keys);
 
 /* An event of the watch of this node's pods. */
 void machine_event(struct machine *m, const struct client_event *event);
+/* The master's tripod.v1.Barrier. */
+void machine_receive_barrier(struct machine *m, int64_t wanted, int64_t applied);
 /* The Node object as stored in the cluster. */
 void machine_set_node(struct machine *m, const struct value *node);
 /* Results are borrowed until the next loop iteration. */

@@ -26,6 +26,7 @@ struct machine {
 	struct setup setup;
 	struct network *network;
 	struct bgp *bgp;
+	struct departures *departures;
 	struct ingress *ingress;
 	struct traffic_meter *meter; /* Both are NULL when this node serves no Ingress. */
 	struct pod_images *images;

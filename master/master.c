@@ -229,6 +229,7 @@ static void on_broadcast(void *data, struct bytes payload)
 	if (e != NULL)
 		log_warn("a broadcast cannot be read", LOG_ERR(e));
 	err_free(e);
+	session_table_advance_barrier(m->sessions, m->store, loop_now_ms(m->store_loop));
 }
 
 /* On the loop of the authorizer. */

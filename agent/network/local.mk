@@ -24,6 +24,10 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/balancer/balancer_addresses.h \
 	agent/network/balancer/balancers.c \
 	agent/network/balancer/balancers.h \
+	agent/network/departure/departure_step.c \
+	agent/network/departure/departure_step.h \
+	agent/network/departure/departures.c \
+	agent/network/departure/departures.h \
 	agent/network/dns/dns_feed.c \
 	agent/network/dns/dns_feed.h \
 	agent/network/dns/dns_saved.c \
@@ -148,6 +152,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/change_times.c \
 	tests/unit/agent/cni.c \
 	tests/unit/agent/dns.c \
+	tests/unit/agent_network/departure.c \
 	tests/unit/agent_network/dns_cache.c \
 	tests/unit/agent_network/dns_forward.c \
 	tests/unit/agent/election.c \

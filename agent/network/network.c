@@ -57,6 +57,7 @@ struct watch {
 	struct network *network;
 	enum kind kind;
 	bool synced;
+	bool lists; /* Between RESET and SYNCED. */
 };
 
 struct pod_addresses {
@@ -436,12 +437,27 @@ static void on_delete(struct watch *w, const struct client_event *event)
 		note_node_change(n, event->name);
 }
 
+/* A list is not in the order of revisions. */
+static void note_slice_revision(struct watch *w, const struct client_event *event)
+{
+	struct services *s = &w->network->services;
+
+	if (event->type == CLIENT_RESET || event->type == CLIENT_SYNCED)
+		w->lists = event->type == CLIENT_RESET;
+	if (event->type == CLIENT_PUT || event->type == CLIENT_DELETE)
+		s->changed_revision = max(s->changed_revision, event->revision);
+	if (!w->lists && event->type != CLIENT_PROGRESS)
+		s->known_revision = event->revision;
+}
+
 static void on_event(struct client_watch *watch, const struct client_event *event)
 {
 	struct watch *w = (struct watch *)watch;
 	bool masters = w->kind == KIND_SLICES && event->type != CLIENT_SYNCED &&
 		       strcmp(event->ns, "default") == 0 && strcmp(event->name, MASTERS_SLICE) == 0;
 
+	if (w->kind == KIND_SLICES)
+		note_slice_revision(w, event);
 	switch (event->type) {
 	case CLIENT_RESET:
 		on_reset(w);
@@ -942,6 +958,12 @@ struct nft *network_nft(struct network *n)
 const struct services *network_services(const struct network *n)
 {
 	return &n->services;
+}
+
+bool network_has_applied(const struct network *n, int64_t revision)
+{
+	return !network_keys_have_external_proxy(n->config.keys) &&
+	       rules_applied_revision(n->rules) >= revision;
 }
 
 const struct cidr *network_link(const struct network *n, bool v6)

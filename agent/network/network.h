@@ -87,6 +87,9 @@ struct nft *network_nft(struct network *n);
 /* Services and their endpoints, as used by the proxy and DNS. */
 const struct services *network_services(const struct network *n);
 
+/* Whether the kernel's rules follow the EndpointSlices up to this revision. Never with another service proxy. */
+bool network_has_applied(const struct network *n, int64_t revision);
+
 /* The node's address if the DNS server listens there, for other proxies; otherwise NULL. */
 const char *network_dns_endpoint(const struct network *n);
 

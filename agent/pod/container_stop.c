@@ -2,11 +2,14 @@
 /*
  * wiring: stops one container, like kubelet's killContainer.
  *
- *   HOOK (preStop, within the grace period) -> (WAIT) -> TERM (the stop signal)
+ *   HOOK (preStop, within the grace period) -> TRAFFIC -> (WAIT) -> TERM (the stop signal)
  *     -> grace period over -> KILL
  *
- * When a pod ends, sidecars wait after their hook until their turn comes or the grace period is
- * over. The stop ends when the container exits (container_exited ends it), in any state. After the
+ * When a pod ends, its containers wait after their hook until its traffic has left. That wait ends
+ * with the grace period, and POD_DEPARTURE_MS after the hook began. Sidecars then wait until their
+ * turn comes or the grace period is over.
+ *
+ * The stop ends when the container exits (container_exited ends it), in any state. After the
  * hook a container has at least two seconds (kubelet's minimumGracePeriodInSeconds).
  * While the runtime is down no stop runs, and afterwards it begins again.
  */
@@ -14,6 +17,7 @@
 #include <stdio.h>
 
 #define LOG_COMPONENT "pods"
+#include "agent/pod/pod_traffic.h"
 #include "agent/pod/pods_impl.h"
 #include "base/log.h"
 #include "base/sm.h"
@@ -24,9 +28,10 @@
 #define GRACE_DEFAULT_S 30
 #define EXIT_EVENT_MS   10000
 
-enum { STOP_HOOK, STOP_WAIT, STOP_TERM, STOP_KILL, STOP_END };
+enum { STOP_HOOK, STOP_TRAFFIC, STOP_WAIT, STOP_TERM, STOP_KILL, STOP_END };
 static const struct sm_state stop_states[] = {
-	[STOP_HOOK] = { "hook", SM_TO(STOP_WAIT) | SM_TO(STOP_TERM) | SM_TO(STOP_END) },
+	[STOP_HOOK] = { "hook", SM_TO(STOP_TRAFFIC) | SM_TO(STOP_END) },
+	[STOP_TRAFFIC] = { "traffic", SM_TO(STOP_WAIT) | SM_TO(STOP_TERM) | SM_TO(STOP_END) },
 	[STOP_WAIT] = { "wait", SM_TO(STOP_TERM) | SM_TO(STOP_END) },
 	[STOP_TERM] = { "term", SM_TO(STOP_KILL) | SM_TO(STOP_END) },
 	[STOP_KILL] = { "kill", SM_TO(STOP_END) },
@@ -44,8 +49,10 @@ struct container_stop {
 	struct loop_timer timer;
 	int64_t by_ms; /* Deadline, in time of the loop's clock. */
 	struct handler hook;
-	bool hooked; /* The hook is running. */
-	bool waits;  /* A sidecar that waits for other containers to exit first. */
+	struct pod_departure departure;
+	int64_t departure_by_ms; /* Like by_ms; 0: it does not wait for the traffic. */
+	bool hooked;             /* The hook is running. */
+	bool waits;              /* A sidecar that waits for other containers to exit first. */
 };
 
 /* ---- End ---- */
@@ -114,8 +121,7 @@ static void enter_term(struct container_stop *s)
 	send_signal(s, stop_signal_number(c->stop_signal));
 }
 
-/* After the hook, if there was one. */
-static void after_hook(struct container_stop *s)
+static void after_traffic(struct container_stop *s)
 {
 	int64_t left = s->by_ms - pod_worker_clock(s->c->worker);
 
@@ -127,12 +133,32 @@ static void after_hook(struct container_stop *s)
 	loop_timer_start(&s->timer, (uint64_t)left);
 }
 
+static void await_traffic(struct container_stop *s)
+{
+	struct pod_traffic *traffic = s->c->worker->pods->config.traffic;
+	const int64_t left = min(s->by_ms, s->departure_by_ms) - pod_worker_clock(s->c->worker);
+
+	if (left <= 0 || traffic->has_left(traffic, &s->departure))
+		after_traffic(s);
+	else
+		loop_timer_start(&s->timer, (uint64_t)min(left, POD_DEPARTURE_POLL_MS));
+}
+
+/* After the hook, if there was one. */
+static void after_hook(struct container_stop *s)
+{
+	sm_move(&s->sm, STOP_TRAFFIC);
+	await_traffic(s);
+}
+
 static void on_timer(struct loop_timer *timer)
 {
 	struct container_stop *s = container_of(timer, struct container_stop, timer);
 
 	if (sm_state(&s->sm) == STOP_HOOK)
 		handler_cancel(&s->hook);
+	else if (sm_state(&s->sm) == STOP_TRAFFIC)
+		await_traffic(s);
 	else if (sm_state(&s->sm) == STOP_WAIT)
 		enter_term(s);
 	else if (sm_state(&s->sm) == STOP_TERM)
@@ -215,6 +241,21 @@ static int64_t get_grace_ms(const struct pod_worker *w, const struct pod_contain
 	return (grace != NULL ? min(value_integer(grace), INT32_MAX) : GRACE_DEFAULT_S) * 1000;
 }
 
+/* A pod that has finished by itself or starts anew has no traffic that could be moved in time. */
+static void plan_departure(struct container_stop *s)
+{
+	const struct pod_worker *w = s->c->worker;
+	struct pod_departure *d = &s->departure;
+
+	if (w->pods->config.traffic == NULL ||
+	    (!pod_is_deleted(&w->record) && w->record.fail_reason == NULL))
+		return;
+	d->name = w->name;
+	for (int i = 0; i < w->record.ip_count && d->ip_count < ARRAY_SIZE(d->ips); i++)
+		d->ip_count += ip_parse(BYTES_STR(w->record.ips[i]), &d->ips[d->ip_count]);
+	s->departure_by_ms = pod_worker_clock(w) + POD_DEPARTURE_MS;
+}
+
 /* The messages are those of kubelet. */
 static void emit_killing(struct pod_worker *w, const struct pod_container *c,
 			 enum stop_reason reason)
@@ -269,6 +310,7 @@ void container_stop(struct container_run *run, enum stop_reason reason)
 	probes_stop_restarting(run);
 	s->waits = c->sidecar && reason == STOP_WITH_POD;
 	emit_killing(w, c, reason);
+	plan_departure(s);
 	begin_stop(s);
 }
 
@@ -307,6 +349,6 @@ void container_stop_shorten(struct container_run *run)
 	}
 	s->by_ms = min(s->by_ms, w->record.terminate_by_ms);
 	left = s->by_ms - pod_worker_clock(w);
-	if (sm_state(&s->sm) != STOP_KILL)
+	if (sm_state(&s->sm) != STOP_KILL && sm_state(&s->sm) != STOP_TRAFFIC)
 		loop_timer_start(&s->timer, (uint64_t)max(left, 0));
 }

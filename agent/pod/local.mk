@@ -37,6 +37,7 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/pod_devices.h \
 	agent/pod/pod_fencer.h \
 	agent/pod/pod_files.c \
+	agent/pod/pod_traffic.h \
 	agent/pod/pods_impl.h \
 	agent/pod/preempt.c \
 	agent/pod/preempt.h \

@@ -180,6 +180,8 @@ struct pods_config {
 	struct pod_images *images;
 	struct pod_volumes *volumes;
 	struct pod_network *network;
+	struct pod_traffic
+		*traffic; /* pod_traffic.h; NULL: no pod waits for its traffic to leave. */
 	struct pod_devices *devices; /* pod_devices.h; NULL = none. */
 	struct pod_fencer *fencer;   /* pod_fencer.h; NULL rejects pods that ask for fencing. */
 	const char *dir;             /* Absolute path. */

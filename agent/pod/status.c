@@ -485,7 +485,9 @@ static void add_ready(struct arena *a, const struct pod_status_input *in, const 
 	else if (unready != NULL) {
 		reason = "ContainersNotReady";
 		message = arena_printf(a, "containers with unready status: %s", unready);
-	} else
+	} else if (in->record->fail_reason != NULL) /* Not deleted: only this ends its traffic. */
+		reason = "PodFailed";
+	else
 		gates = find_gate_message(a, in);
 	if (gates != NULL)
 		add_condition(a, in, status, "Ready", false, "ReadinessGatesNotReady", gates);

@@ -216,6 +216,8 @@ api_server_librest_a_SOURCES = \
 	api/server/server.c \
 	api/server/server.h \
 	api/server/server_impl.h \
+	api/server/session/barrier.c \
+	api/server/session/barrier.h \
 	api/server/session/session.c \
 	api/server/session/session.h \
 	api/server/session/session_balance.c \
@@ -517,6 +519,7 @@ tests_unit_api_server_check_api_list_SOURCES = \
 	api/server/join/join_members.c \
 	api/server/join/join_readmission.c \
 	api/server/join/join_names.c \
+	api/server/session/barrier.c \
 	api/server/session/session_balance.c \
 	api/server/session/tunnels.c \
 	api/server/usage/usage.c \
@@ -529,6 +532,7 @@ tests_unit_api_server_check_api_list_SOURCES = \
 	api/server/negotiate.c \
 	store/kv.c \
 	store/store_role.c \
+	tests/unit/api_server/barrier.c \
 	tests/unit/api_server/event_cache.c \
 	tests/unit/api_server/history.c \
 	tests/unit/api_server/join_members.c \

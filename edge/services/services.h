@@ -131,6 +131,8 @@ struct services {
 	struct map namespaces;       /* Those that have Services. */
 	/* Both lists have been received, so that absent objects do not exist. Set by the owner. */
 	bool known;
+	/* Of the last change of a slice, and up to which all changes are here. Set by the owner. */
+	int64_t changed_revision, known_revision;
 	/* A Service with addresses has changed. Reset by the proxy. */
 	bool addresses_changed;
 	size_t on_nodes; /* Services with a node_address. */

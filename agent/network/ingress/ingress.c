@@ -88,6 +88,8 @@ struct ingress {
 	struct ingress_commands commands;
 	size_t server_commands; /* So many of them concern servers, the rest files. */
 	bool changed;           /* Something changed during the request. */
+	/* services.known_revision of the request, and of the last one that has succeeded. */
+	int64_t taken_revision, applied_revision;
 	struct ingress_search search;
 	struct loop_timer timer, inspection;
 	unsigned inspections;
@@ -130,6 +132,11 @@ void ingress_services_changed(struct ingress *i)
 {
 	if (i->rows.rows.count > 0 || i->rows.gateways.count > 0)
 		on_changed(i);
+}
+
+bool ingress_has_applied(const struct ingress *i, int64_t revision)
+{
+	return i->applied_revision >= revision || !ingress_haproxy_runs(i->haproxy);
 }
 
 /* ---- ports for NetworkPolicies ---- */
@@ -212,6 +219,7 @@ static void write_config(struct ingress *i, struct ingress_routes *routes, enum 
 	add_fixed_files(i, routes, buf_bytes(&text), &i->next.slots);
 	i->routes = routes;
 	i->doing = doing;
+	i->taken_revision = i->config.services->known_revision;
 	add_next_ports(i);
 	if (doing == DOING_LOAD)
 		ingress_haproxy_load(i->haproxy, routes->files, routes->file_count);
@@ -237,8 +245,11 @@ static void send_changes(struct ingress *i, struct ingress_routes *routes)
 	i->is_saved &= i->commands.count == 0;
 	if (routes != NULL)
 		save_changes(i, routes);
-	if (i->commands.count == 0)
+	i->taken_revision = i->config.services->known_revision;
+	if (i->commands.count == 0) {
+		i->applied_revision = i->taken_revision;
 		return;
+	}
 	i->doing = DOING_SEND;
 	ingress_haproxy_send(i->haproxy, &i->commands);
 }
@@ -512,6 +523,8 @@ static void on_done(void *data, const struct err *err)
 		on_checked(i, err);
 	else
 		on_sent(i, err);
+	if (err == NULL && i->doing != DOING_CHECK)
+		i->applied_revision = i->taken_revision;
 	i->done = i->doing;
 	i->doing = DOING_NOTHING;
 	arena_reset(&i->arena);

@@ -37,6 +37,8 @@ struct ingress *ingress_open(const struct ingress_config *config);
 const char *ingress_closed_ports(const struct ingress *i);
 /* Must be called after Services or endpoints changed. */
 void ingress_services_changed(struct ingress *i);
+/* Whether HAProxy follows the EndpointSlices up to this revision, or does not run. */
+bool ingress_has_applied(const struct ingress *i, int64_t revision);
 /* Leaves HAProxy running. Calls closed(data) last, never inside this function. */
 void ingress_close(struct ingress *i, void (*closed)(void *data), void *data);
 

@@ -44,7 +44,8 @@ struct rules {
 	bool begun, busy, healthy, tried;
 	bool lost; /* The kernel's table may differ from what was written. */
 	struct change_times changes;
-	int64_t begun_ms, synced_ms; /* Unix time. */
+	int64_t taken_revision, applied_revision; /* With the last transaction, and after it. */
+	int64_t begun_ms, synced_ms;              /* Unix time. */
 	struct closing closing;
 };
 
@@ -88,6 +89,12 @@ static void plan_resync(struct rules *r)
 	r->resync = RESYNC_IN_PARTS;
 }
 
+static void finish_changes(struct rules *r)
+{
+	change_times_finish(&r->changes, (int64_t)loop_wall_ms(r->loop));
+	r->applied_revision = r->taken_revision;
+}
+
 static void start_transaction(struct rules *r)
 {
 	if (!r->begun || r->busy || r->closing.has_begun)
@@ -101,10 +108,12 @@ static void start_transaction(struct rules *r)
 	}
 	r->run = (struct nft_run){ .table = NFT_TABLE_SERVICES, .done = on_done };
 	collect_commands(r, &r->run.flows);
-	if (list_empty(&r->services->changed))
+	if (list_empty(&r->services->changed)) {
 		change_times_take(&r->changes);
+		r->taken_revision = r->services->known_revision;
+	}
 	if (r->commands.len == 0 && r->run.flows.count == 0) {
-		change_times_finish(&r->changes, (int64_t)loop_wall_ms(r->loop));
+		finish_changes(r);
 		return;
 	}
 	r->run.commands = BYTES(NULL, r->commands.len);
@@ -145,7 +154,7 @@ static void on_done(struct nft_run *run, struct err *err)
 		else
 			r->next = NEXT_NOTHING;
 	} else {
-		change_times_finish(&r->changes, (int64_t)loop_wall_ms(r->loop));
+		finish_changes(r);
 		if (r->next != NEXT_CHANGES)
 			log_info("rules of services are applied",
 				 LOG_UINT("elements", proxy_element_count(r->proxy)),
@@ -280,6 +289,11 @@ bool rules_healthy(const struct rules *r)
 bool rules_were_tried(const struct rules *r)
 {
 	return r->tried;
+}
+
+int64_t rules_applied_revision(const struct rules *r)
+{
+	return r->applied_revision;
 }
 
 int64_t rules_synced_ms(const struct rules *r)

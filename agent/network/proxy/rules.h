@@ -42,6 +42,8 @@ struct nft *rules_nft(struct rules *r);
 bool rules_healthy(const struct rules *r);
 /* Until the first transaction has ended, the kernel has the rules of the previous run. */
 bool rules_were_tried(const struct rules *r);
+/* The last services.known_revision that has reached the kernel. */
+int64_t rules_applied_revision(const struct rules *r);
 /* Unix time at which the last transaction succeeded; 0 = none has. */
 int64_t rules_synced_ms(const struct rules *r);
 

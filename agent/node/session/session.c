@@ -349,6 +349,8 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 	}
 	if (m->probe != NULL)
 		session_answer_probe(s, m->probe);
+	if (m->barrier != NULL && s->on_barrier != NULL)
+		s->on_barrier(s->data, m->barrier->wanted, m->barrier->applied);
 	if (m->answer != NULL && session_is(s, SESSION_CONNECTED))
 		on_answer(s, m->answer);
 }
@@ -605,6 +607,7 @@ struct err *session_open(const struct session_config *config, struct session **r
 	s->ca = config->ca;
 	s->on_ca = config->on_ca;
 	s->on_order = config->on_order;
+	s->on_barrier = config->on_barrier;
 	s->on_settings = config->on_settings;
 	s->data = config->data;
 	link_grpc_init(&s->grpc, config->tls);
@@ -684,6 +687,17 @@ void session_report(struct session *s, bool ready, uint32_t pods)
 	s->pods = pods;
 	if (changed && session_is(s, SESSION_CONNECTED) && s->heartbeat == HEARTBEAT_ANSWERED)
 		send_heartbeat(s);
+}
+
+void session_send_barrier(struct session *s, int64_t wanted, int64_t applied)
+{
+	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
+	Tripod__V1__Barrier barrier = TRIPOD__V1__BARRIER__INIT;
+
+	barrier.wanted = wanted;
+	barrier.applied = applied;
+	m.barrier = &barrier;
+	session_send_now(s, &m);
 }
 
 static uint64_t hash_names(const Tripod__V1__Usage *usage)

@@ -49,6 +49,8 @@ struct session_config {
 	void (*on_ca)(void *data);
 	/* Called for each heartbeat while the node has an open order. May be NULL. */
 	void (*on_order)(void *data, uint64_t id);
+	/* Gets the members of each tripod.v1.Barrier. May be NULL. */
+	void (*on_barrier)(void *data, int64_t wanted, int64_t applied);
 	/* Gets ClusterView.settings, and returns Heartbeat.settings_note on the heap. May be NULL. */
 	char *(*on_settings)(void *data, const char *json);
 	/* The known masters are saved here (masters_file.h); NULL = nowhere. */
@@ -82,6 +84,8 @@ const char *session_master_address(const struct session *s);
 void session_try_other(struct session *s);
 /* Sets the state that heartbeats report. */
 void session_report(struct session *s, bool ready, uint32_t pods);
+/* Sends tripod.v1.Barrier, unless there is no connection or it is busy. */
+void session_send_barrier(struct session *s, int64_t wanted, int64_t applied);
 /* Sends resource metrics, unless there is no connection or it is busy. Removes the names of containers
  * from the message if the master has them already. */
 void session_send_usage(struct session *s, Tripod__V1__Usage *usage);

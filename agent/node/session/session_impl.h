@@ -47,6 +47,7 @@ struct session {
 	char *node, *version, *user_agent;
 	void (*on_change)(void *data);
 	void (*on_order)(void *data, uint64_t id);
+	void (*on_barrier)(void *data, int64_t wanted, int64_t applied);
 	char *(*on_settings)(void *data, const char *json);
 	uint64_t settings_digest;
 	char *settings_note;

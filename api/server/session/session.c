@@ -158,6 +158,30 @@ static void handle_probe_result(struct session *s, const Tripod__V1__ProbeResult
 			      s->server->config.store, &report);
 }
 
+/* ---- the barrier ---- */
+
+static void send_barrier(struct session_entry *e, const Tripod__V1__Barrier *barrier)
+{
+	struct session *s = container_of(e, struct session, entry);
+	Tripod__V1__MasterMessage m = TRIPOD__V1__MASTER_MESSAGE__INIT;
+
+	m.barrier = (Tripod__V1__Barrier *)barrier;
+	if (!s->blocked)
+		session_send(s, &m);
+}
+
+static void advance_barrier(struct session *s)
+{
+	session_table_advance_barrier(s->server->config.sessions, s->server->config.store,
+				      loop_now_ms(s->entry.loop));
+}
+
+static void handle_barrier(struct session *s, const Tripod__V1__Barrier *m)
+{
+	session_table_report_barrier(s->server->config.sessions, &s->entry, m);
+	advance_barrier(s);
+}
+
 /* ---- lifetime ---- */
 
 void session_end(struct session *s)
@@ -240,9 +264,12 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 		.loop = s->call->loop,
 		.send_masters = send_masters,
 		.send_probe = send_probe,
+		.send_barrier = send_barrier,
 	};
 	session_table_add(s->server->config.sessions, &s->entry);
 	send_view(s, true, 0, "");
+	/* The node joins a round that runs. */
+	handle_barrier(s, &(Tripod__V1__Barrier)TRIPOD__V1__BARRIER__INIT);
 	return NULL;
 }
 
@@ -314,6 +341,8 @@ static struct err *handle_message(struct session *s, const Tripod__V1__AgentMess
 		handle_heartbeat(s, m->heartbeat);
 	if (m->probe_result != NULL)
 		handle_probe_result(s, m->probe_result);
+	if (m->barrier != NULL)
+		handle_barrier(s, m->barrier);
 	return NULL;
 }
 
@@ -342,8 +371,10 @@ static void on_done(struct grpc_call *call)
 		return;
 	metric_add(&sessions, -1);
 	s->call = NULL;
-	if (s->node != NULL)
+	if (s->node != NULL) {
 		session_table_remove(s->server->config.sessions, &s->entry);
+		advance_barrier(s);
+	}
 	list_remove(&s->link);
 	if (s->request_count == 0)
 		session_end(s);

@@ -13,6 +13,7 @@
 #include "api/server/session/tunnels.h"
 #include "api/server/usage/usage.h"
 #include "base/map.h"
+#include "store/store.h"
 
 struct session_table {
 	pthread_mutex_t lock;
@@ -29,7 +30,9 @@ struct session_table {
 	struct tunnels *tunnels;
 	struct session_balance balance;
 	struct presence_table presence;
-	bool is_stopping; /* This master. */
+	struct barrier barrier;
+	bool barrier_changed; /* Since session_table_advance_barrier. */
+	bool is_stopping;     /* This master. */
 	/* Called after first heartbeats. */
 	struct loop *loop;
 	void (*on_first)(void *data);
@@ -104,6 +107,7 @@ void session_table_add(struct session_table *t, struct session_entry *e)
 	pthread_mutex_lock(&t->lock);
 	list_push_back(&t->entries, &e->link);
 	t->count++;
+	barrier_add_node(&t->barrier);
 	pthread_mutex_unlock(&t->lock);
 }
 
@@ -114,6 +118,8 @@ void session_table_remove(struct session_table *t, struct session_entry *e)
 	free(e->settings_note);
 	e->settings_note = NULL;
 	t->count--;
+	barrier_remove_node(&t->barrier, &e->barrier, e->loop != NULL ? loop_now_ms(e->loop) : 0);
+	t->barrier_changed = true;
 	pthread_mutex_unlock(&t->lock);
 }
 
@@ -224,6 +230,15 @@ static void note_load(struct session_table *t, const Tripod__V1__MasterLoad *m, 
 	pthread_mutex_unlock(&t->lock);
 }
 
+static void note_barrier(struct session_table *t, const Tripod__V1__Barrier *m, uint64_t now_ms)
+{
+	pthread_mutex_lock(&t->lock);
+	barrier_from_master(&t->barrier, m->master,
+			    (struct barrier_message){ m->wanted, m->applied }, now_ms);
+	t->barrier_changed = true;
+	pthread_mutex_unlock(&t->lock);
+}
+
 struct err *session_table_receive(struct session_table *t, struct bytes report, uint64_t now_ms)
 {
 	Tripod__V1__MasterReport *m =
@@ -234,6 +249,8 @@ struct err *session_table_receive(struct session_table *t, struct bytes report, 
 		return err_new(ERR_PROTOCOL, "malformed report");
 	if (m->load != NULL)
 		note_load(t, m->load, now_ms);
+	else if (m->barrier != NULL)
+		note_barrier(t, m->barrier, now_ms);
 	else if (m->probe != NULL || m->probe_result != NULL || m->n_overdue > 0)
 		probe_reports_add(t->probe_reports, report);
 	else
@@ -371,18 +388,19 @@ struct session_entry *session_table_copy(struct session_table *t, struct arena *
 	return copy;
 }
 
-/* ---- changes of the masters ---- */
+/* ---- messages to all agents ---- */
 
 /* One for all sessions of a loop. */
-struct masters_notice {
+struct notice {
 	struct loop_post post;
 	struct session_table *table;
 	struct loop *loop;
+	void (*send)(struct session_table *t, struct session_entry *e);
 };
 
-static void on_masters_notice(struct loop_post *post)
+static void on_notice(struct loop_post *post)
 {
-	scoped_free struct masters_notice *notice = container_of(post, struct masters_notice, post);
+	scoped_free struct notice *notice = container_of(post, struct notice, post);
 	struct session_table *t = notice->table;
 	struct session_entry **found;
 	scoped_arena a = { 0 };
@@ -398,35 +416,122 @@ static void on_masters_notice(struct loop_post *post)
 	}
 	pthread_mutex_unlock(&t->lock);
 	for (size_t i = 0; i < n; i++) /* Only this thread removes them, and not while it sends. */
-		found[i]->send_masters(found[i]);
+		notice->send(t, found[i]);
 }
 
 /* With the lock, so that the loops of the sessions still run. */
-static void post_masters_notices(struct session_table *t)
+static void post_notices(struct session_table *t,
+			 void (*send)(struct session_table *t, struct session_entry *e))
 {
 	struct map notified = { 0 };
 
 	LIST_FOR(l, &t->entries) {
 		struct loop *loop = container_of(l, struct session_entry, link)->loop;
-		struct masters_notice *notice;
+		struct notice *notice;
 
 		if (loop == NULL || map_get_u64(&notified, (uintptr_t)loop) != NULL)
 			continue;
 		map_set_u64(&notified, (uintptr_t)loop, loop);
-		notice = NEW(struct masters_notice);
-		*notice = (struct masters_notice){ .table = t, .loop = loop };
-		loop_post(loop, &notice->post, on_masters_notice);
+		notice = NEW(struct notice);
+		*notice = (struct notice){ .table = t, .loop = loop, .send = send };
+		loop_post(loop, &notice->post, on_notice);
 	}
 	map_deinit(&notified);
+}
+
+static void send_masters(struct session_table *t, struct session_entry *e)
+{
+	e->send_masters(e);
 }
 
 void session_table_note_masters(struct session_table *t, uint64_t digest)
 {
 	pthread_mutex_lock(&t->lock);
 	if (digest != t->masters_digest)
-		post_masters_notices(t);
+		post_notices(t, send_masters);
 	t->masters_digest = digest;
 	pthread_mutex_unlock(&t->lock);
+}
+
+/* ---- the barrier ---- */
+
+static void send_barrier(struct session_table *t, struct session_entry *e)
+{
+	Tripod__V1__Barrier m = TRIPOD__V1__BARRIER__INIT;
+	struct barrier_message due;
+
+	pthread_mutex_lock(&t->lock);
+	due = barrier_take_for_node(&t->barrier, &e->barrier);
+	pthread_mutex_unlock(&t->lock);
+	m.wanted = due.wanted;
+	m.applied = due.applied;
+	if (m.wanted != 0 || m.applied != 0)
+		e->send_barrier(e, &m);
+}
+
+void session_table_report_barrier(struct session_table *t, struct session_entry *e,
+				  const Tripod__V1__Barrier *m)
+{
+	pthread_mutex_lock(&t->lock);
+	barrier_from_node(&t->barrier, &e->barrier,
+			  (struct barrier_message){ m->wanted, m->applied }, loop_now_ms(e->loop));
+	t->barrier_changed = true;
+	pthread_mutex_unlock(&t->lock);
+	send_barrier(t, e);
+}
+
+static void broadcast_barrier(struct store *store, const char *master, struct barrier_message due)
+{
+	Tripod__V1__MasterReport report = TRIPOD__V1__MASTER_REPORT__INIT;
+	Tripod__V1__Barrier m = TRIPOD__V1__BARRIER__INIT;
+	scoped_free uint8_t *packed = NULL;
+
+	m.wanted = due.wanted;
+	m.applied = due.applied;
+	m.master = (char *)master;
+	report.barrier = &m;
+	packed = mem_alloc(tripod__v1__master_report__get_packed_size(&report));
+	store_broadcast(store, BYTES(packed, tripod__v1__master_report__pack(&report, packed)));
+}
+
+static bool take_barrier_change(struct session_table *t)
+{
+	bool changed;
+
+	pthread_mutex_lock(&t->lock);
+	changed = t->barrier_changed;
+	t->barrier_changed = false;
+	pthread_mutex_unlock(&t->lock);
+	return changed;
+}
+
+/* A silent master does not count, since its agents have moved to the others. */
+void session_table_advance_barrier(struct session_table *t, struct store *store, uint64_t now_ms)
+{
+	struct store_status st;
+	const char *own = "", *others[ARRAY_SIZE(st.members)];
+	struct barrier_message due;
+	size_t count = 0;
+
+	if (!take_barrier_change(t))
+		return;
+	store_status_get(store, &st);
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < st.member_count; i++) {
+		const char *name = st.members[i].name;
+
+		if (st.members[i].id == st.member_id)
+			own = name;
+		else if (!st.members[i].witness &&
+			 presence_find(&t->presence, name, now_ms).state != PRESENCE_SILENT)
+			others[count++] = name;
+	}
+	if (barrier_conclude(&t->barrier, others, count))
+		post_notices(t, send_barrier);
+	due = barrier_take_for_masters(&t->barrier);
+	pthread_mutex_unlock(&t->lock);
+	if (due.wanted != 0 || due.applied != 0)
+		broadcast_barrier(store, own, due);
 }
 
 /* ---- observers ---- */

@@ -6,6 +6,7 @@
 #ifndef API_SERVER_SESSION_SESSION_TABLE_H
 #define API_SERVER_SESSION_SESSION_TABLE_H
 
+#include "api/server/session/barrier.h"
 #include "api/server/session/master_presence.h"
 #include "net/loop/loop.h"
 #include "proto/out/tripod/agent.pb-c.h"
@@ -23,10 +24,12 @@ struct session_entry {
 	bool heard;               /* A heartbeat has ever come. */
 	uint64_t heard_ms;        /* When the last one came; monotonic. */
 	bool overdue;             /* session_table_take_overdue has returned it since. */
-	/* The session's loop, on which the next two are called. NULL: they are never called. */
+	struct barrier_node barrier;
+	/* The session's loop, on which the next ones are called. NULL: they are never called. */
 	struct loop *loop;
 	void (*send_masters)(struct session_entry *e);
 	void (*send_probe)(struct session_entry *e, const Tripod__V1__Probe *probe);
+	void (*send_barrier)(struct session_entry *e, const Tripod__V1__Barrier *m);
 };
 
 /* Intervals of heartbeats and Lease renewals, derived from the time after which a silent node is
@@ -120,6 +123,15 @@ char **session_table_take_overdue(struct session_table *t, uint64_t now_ms, size
 				  struct arena *a, size_t *ret_count);
 /* Reports about probes, of agents and of other masters; belongs to the table. */
 struct probe_reports *session_table_probe_reports(const struct session_table *t);
+
+/* ---- the barrier (barrier.h) ---- */
+
+/* Takes in an agent's message, and sends it what is due. On the session's loop. */
+void session_table_report_barrier(struct session_table *t, struct session_entry *e,
+				  const Tripod__V1__Barrier *m);
+/* Sends what follows for other agents and masters. After that call, session_table_receive and session_table_remove. */
+struct store;
+void session_table_advance_barrier(struct session_table *t, struct store *store, uint64_t now_ms);
 
 /* Copies all entries into the arena. */
 struct session_entry *session_table_copy(struct session_table *t, struct arena *a,

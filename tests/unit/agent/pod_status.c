@@ -250,6 +250,24 @@ TEST(pod_status, a_sidecar_that_fails_its_startup_probe_initializes_nothing)
 	pod_record_deinit(&r);
 }
 
+TEST(pod_status, a_pod_that_the_node_ends_is_not_ready_while_its_containers_run)
+{
+	scoped_arena a = { 0 };
+	struct value pod, status;
+	struct pod_record r = { 0 };
+	const struct pod_status_input in = { .pod = &pod, .record = &r, .now_ms = NOW };
+
+	pod_of(&a, "Always", &pod, &r);
+	set_containers(&r, "i0 sR cR dR");
+	status = pod_status(&a, &in);
+	CHECK(pod_status_is_ready(&status));
+	record_set(&r.fail_reason, "Evicted");
+	status = pod_status(&a, &in);
+	CHECK(value_is(value_get(&status, "phase"), "Running"));
+	CHECK(!pod_status_is_ready(&status));
+	pod_record_deinit(&r);
+}
+
 TEST(pod_status, a_mount_is_recursive_if_it_must_or_can_be)
 {
 	static const struct {
