@@ -12,6 +12,7 @@
 #include "api/machinery/tripod/gateway_table.h"
 #include "api/machinery/tripod/ingress_service.h"
 #include "api/machinery/tripod/load_balancer.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 #define ROW_BYTES 512
@@ -183,6 +184,7 @@ void services_deinit(struct services *s)
 	map_deinit(&s->namespaces);
 	map_deinit(&s->addresses);
 	free(s->zone);
+	free(s->avoided);
 }
 
 static size_t read_ips(struct arena *a, const struct value *list, const char *member,
@@ -504,6 +506,7 @@ static bool read_endpoint(const struct services *s, struct slice *slice, const s
 			: "";
 	e.node = value_get_cstr(&slice->arena, v, "nodeName");
 	e.local = value_is(value_get(v, "nodeName"), s->node);
+	e.avoided = !e.local && services_is_avoided(s, &e.address);
 	e.hints_nodes = value_count(nodes) > 0;
 	e.zones = read_zones(&slice->arena, zones);
 	e.hint_node = names_match(nodes, BYTES_STR(s->node));
@@ -674,4 +677,39 @@ void services_set_zone(struct services *s, struct bytes zone)
 	s->zone = zone.len == 0 ? NULL : mem_text(zone);
 	MAP_FOR(void, p, &s->services)
 		mark_changed(s, p);
+}
+
+static int compare_with_range(const void *address, const void *range)
+{
+	const struct cidr *c = range;
+
+	return cidr_has(c, address) ? 0 : ip_cmp(address, &c->ip);
+}
+
+bool services_is_avoided(const struct services *s, const struct ip *address)
+{
+	return s->avoided_count > 0 && bsearch(address, s->avoided, s->avoided_count,
+					       sizeof(*s->avoided), compare_with_range) != NULL;
+}
+
+bool services_set_avoided(struct services *s, const struct cidr *ranges, size_t count)
+{
+	bool changed = false;
+
+	ARRAY_RESIZE(s->avoided, count + 1);
+	for (size_t i = 0; i < count; i++)
+		s->avoided[i] = ranges[i];
+	s->avoided_count = cidr_merge(s->avoided, count);
+	MAP_FOR(struct slice, slice, &s->slices) {
+		for (size_t i = 0; i < slice->endpoint_count; i++) {
+			struct endpoint *e = &slice->endpoints[i];
+
+			if (e->avoided == (!e->local && services_is_avoided(s, &e->address)))
+				continue;
+			e->avoided = !e->avoided;
+			mark_changed(s, slice->service);
+			changed = true;
+		}
+	}
+	return changed;
 }

@@ -43,6 +43,7 @@ struct endpoint {
 	const char *node;     /* "" = none. */
 	bool local;           /* On this node. */
 	bool ready, serving, terminating;
+	bool avoided; /* This node does not reach it; see services_set_avoided. */
 	/* Whether there are node hints, and whether one names this node. */
 	bool hints_nodes, hint_node;
 	const char *zones; /* Zone hints as ",a,b,"; "" = none. */
@@ -137,6 +138,8 @@ struct services {
 	bool addresses_changed;
 	size_t on_nodes; /* Services with a node_address. */
 	struct list changed;
+	struct cidr *avoided; /* Owned; sorted and disjoint. */
+	size_t avoided_count;
 };
 
 void services_init(struct services *s, const char *node);
@@ -157,6 +160,10 @@ void services_sweep(struct services *s);
 void services_mark_slices(struct services *s);
 void services_sweep_slices(struct services *s);
 void services_set_zone(struct services *s, struct bytes zone);
+/* Replaces the addresses that this node does not reach. Present and later endpoints among them are
+ * `avoided`, except those on this node. Returns whether an endpoint has changed. */
+bool services_set_avoided(struct services *s, const struct cidr *ranges, size_t count);
+bool services_is_avoided(const struct services *s, const struct ip *address);
 
 /* Returns NULL if the Service does not exist. */
 struct service *services_get(const struct services *s, struct bytes key);

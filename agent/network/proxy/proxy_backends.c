@@ -8,6 +8,9 @@
  * endpoints on this node. Hints are used only if every ready endpoint has them and at least one
  * matches this node or zone; otherwise some endpoint would get no traffic, or this node would have
  * no endpoint.
+ *
+ * Endpoints that this node does not reach are left out, unless no other one remains: the node may be
+ * wrong, and a refusal is no better than a timeout. A hint gives way before that.
  */
 #include <stdio.h>
 
@@ -105,7 +108,7 @@ static size_t repeat_by_weight(struct backend *list, size_t count)
 }
 
 struct choice {
-	bool ready, local_only;
+	bool ready, local_only, with_avoided;
 	enum hints hints;
 };
 
@@ -126,6 +129,7 @@ static size_t choose_endpoints(const struct services *s, const struct service *r
 			const struct endpoint *e = &slice->endpoints[i];
 
 			if (!is_usable(e, c.ready) || (c.local_only && !e->local) ||
+			    (e->avoided && !c.with_avoided) ||
 			    (c.hints == HINTS_NODE && !e->hint_node) ||
 			    (c.hints == HINTS_ZONE && !has_zone_hint(s, e)))
 				continue;
@@ -138,25 +142,39 @@ static size_t choose_endpoints(const struct services *s, const struct service *r
 	return repeat_by_weight(out, sort_unique(out, n));
 }
 
+/* Takes the first choice that has endpoints. */
+static size_t choose_first(const struct services *s, const struct service *row,
+			   const struct service_port *port, uint8_t ip_len,
+			   const struct choice *choices, size_t choice_count, struct backend *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < choice_count && count == 0; i++)
+		count = choose_endpoints(s, row, port, ip_len, choices[i], out);
+	return count;
+}
+
 void proxy_backends(const struct services *s, const struct service *row,
 		    const struct service_port *port, uint8_t ip_len, struct arena *a,
 		    struct backends *ret)
 {
-	struct choice c = { .ready = true };
-	size_t max = services_count_endpoints(row, ip_len);
+	const enum hints hints = choose_hints(s, row, port, ip_len);
+	const struct choice cluster[] = {
+		{ .ready = true, .hints = hints },
+		{ .ready = true },
+		{ .ready = false },
+		{ .ready = true, .with_avoided = true, .hints = hints },
+		{ .ready = false, .with_avoided = true },
+	};
+	const struct choice local[] = {
+		{ .ready = true, .local_only = true },
+		{ .ready = false, .local_only = true },
+	};
+	const size_t max = services_count_endpoints(row, ip_len);
 
 	*ret = (struct backends){ .cluster = arena_alloc(a, max * sizeof(struct backend)),
 				  .local = arena_alloc(a, max * sizeof(struct backend)) };
-	c.hints = choose_hints(s, row, port, ip_len);
-	ret->cluster_count = choose_endpoints(s, row, port, ip_len, c, ret->cluster);
-	c = (struct choice){ .ready = true, .local_only = true };
-	ret->local_count = choose_endpoints(s, row, port, ip_len, c, ret->local);
-	if (ret->cluster_count == 0) {
-		c = (struct choice){ .ready = false };
-		ret->cluster_count = choose_endpoints(s, row, port, ip_len, c, ret->cluster);
-	}
-	if (ret->local_count == 0) {
-		c = (struct choice){ .ready = false, .local_only = true };
-		ret->local_count = choose_endpoints(s, row, port, ip_len, c, ret->local);
-	}
+	ret->cluster_count =
+		choose_first(s, row, port, ip_len, cluster, ARRAY_SIZE(cluster), ret->cluster);
+	ret->local_count = choose_first(s, row, port, ip_len, local, ARRAY_SIZE(local), ret->local);
 }

@@ -876,3 +876,44 @@ TEST(services, tcp_ports_are_found_by_name_and_number_in_short_and_long_lists)
 		proxy_world_deinit(&w);
 	}
 }
+
+/* The last bytes of the addresses that get traffic while `range` is avoided. */
+static const char *list_used(struct proxy_world *w, const char *range)
+{
+	const struct service *row = services_get(&w->services, BYTES_STR("ns/web"));
+	const char *text = "";
+	struct backends b;
+	struct cidr c;
+
+	if (range != NULL)
+		services_set_avoided(&w->services, &c, cidr_parse_network(BYTES_STR(range), &c));
+	proxy_backends(&w->services, row, &row->spec->ports[0], 4, &w->arena, &b);
+	for (size_t i = 0; i < b.cluster_count; i++)
+		text = arena_printf(&w->arena, "%s%u", text, b.cluster[i].address.bytes[3]);
+	return text;
+}
+
+TEST(proxy, avoided_endpoints_are_used_last)
+{
+	static const char slice[] =
+		"{" SLICE("a") "'endpoints':[" HINTED("10.0.0.1", "here", "x") "," HINTED(
+			"10.0.1.2", "there", "x") ","
+						  "{'addresses':['10.0.2.3'],'conditions':{'ready':"
+						  "false,'terminating':true}}]}";
+	struct proxy_world w;
+
+	proxy_world_init(&w, "10.96.0.10");
+	proxy_world_put(&w, "{" META("web") ",'spec':{'clusterIPs':['10.96.0.7']," HTTP "}}");
+	proxy_world_put_slice(&w, slice);
+	services_set_zone(&w.services, BYTES_STR("here"));
+	CHECK_STR(list_used(&w, ""), "1");
+	proxy_world_step(&w);
+	CHECK_STR(list_used(&w, "10.0.0.0/24"), "2");
+	CHECK(strstr(proxy_world_step(&w), "10.0.1.2 . 8080") != NULL);
+	proxy_world_put_slice(&w, slice);
+	CHECK_STR(list_used(&w, NULL), "2");
+	CHECK_STR(list_used(&w, "10.0.0.0/23"), "3");
+	CHECK_STR(list_used(&w, "10.0.0.0/8"), "1");
+	CHECK_STR(list_used(&w, ""), "1");
+	proxy_world_deinit(&w);
+}
