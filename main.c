@@ -23,6 +23,7 @@
 #include "workers/diagnosis/examine.h"
 #include "workers/diagnosis/test_container.h"
 #include "lab/drill/lease_holder.h"
+#include "lab/throttle.h"
 #include "cli/grammar/confirm.h"
 #include "cli/grammar/grammar.h"
 #include "workers/acme/worker.h"
@@ -133,6 +134,7 @@ static const struct hidden_command {
 	{ ACME_ORDER_COMMAND, 1, 2, 2, acme_order_main },
 	{ ACME_CLOUDFLARE_COMMAND, 1, 4, 4, acme_cloudflare_main },
 	{ LEASE_HOLDER_COMMAND, 1, 2, 2, lease_holder_main },
+	{ THROTTLE_COMMAND, 1, 2, 2, throttle_main },
 	{ ORDER_WORKER_COMMAND, 1, 2, 2, order_worker_main },
 	{ "__complete", 1, 1, INT_MAX, print_completions },
 };

@@ -12,6 +12,7 @@
 #include "cli/client/find.h"
 #include "daemon/client/terminal.h"
 #include "cli/lab_directory/cluster.h"
+#include "lab/throttle.h"
 #include "lab/traced_disk.h"
 
 #define STOP_GRACE_MS   10000
@@ -68,6 +69,7 @@ static struct err *stop_cluster(struct cluster *c, bool purge)
 	scoped_free char *prefix = mem_printf("%s-", c->topology.tag);
 
 	for (size_t i = 0; i < n; i++) {
+		TRY(throttle_end(c, &c->topology.nodes[i]));
 		TRY(traced_disk_end(c, &c->topology.nodes[i]));
 		daemons[i] = cluster_daemon(c, &c->topology.nodes[i], NULL);
 	}

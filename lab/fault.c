@@ -14,6 +14,8 @@
 #include "daemon/client/query.h"
 #include "daemon/client/terminal.h"
 #include "lab/damaged_disk.h"
+#include "lab/grey_network.h"
+#include "lab/throttle.h"
 #include "lab/traced_disk.h"
 
 #define END_MS      30000
@@ -22,10 +24,18 @@
 static const struct {
 	const char *name, *result;
 	bool needs_store;
+	struct grey_loss loss; /* Of a fault of the network. */
 } faults[FAULT_COUNT] = {
 	[FAULT_KILL] = { "kill", "is killed" },
 	[FAULT_PAUSE] = { "pause", "is paused" },
-	[FAULT_PARTITION] = { "partition", "is cut off from the network" },
+	[FAULT_PARTITION] = { "partition", "is cut off from the network", .loss = { true, true } },
+	[FAULT_DEAF] = { "deaf", "receives nothing", .loss = { .to_machine = true } },
+	[FAULT_MUTE] = { "mute", "sends in vain", .loss = { .from_machine = true } },
+	[FAULT_LOSSY] = { "lossy", "loses packets",
+			  .loss = { true, true, .percent = GREY_LOSS_PERCENT } },
+	[FAULT_MTU_HOLE] = { "mtu-hole", "loses large packets",
+			     .loss = { true, true, .above_bytes = GREY_HOLE_BYTES } },
+	[FAULT_SLOW] = { "slow", "runs 2 % of the time" },
 	[FAULT_POWER_OFF] = { "power-off", "is powered off" },
 	[FAULT_SLOW_DISK] = { "slow-disk", "has a slow disk" },
 	[FAULT_FULL_DISK] = { "full-disk", "has a full disk", true },
@@ -109,6 +119,45 @@ struct err *fault_find_node(struct cluster *c, const char *name, const struct to
 	return err_new(ERR_BAD_REQUEST, "the cluster has no machine '%s', only %s", name, names);
 }
 
+static bool is_in_group(const struct topology_node *n, const char *group)
+{
+	return strcmp(group, n->master ? "masters" : "nodes") == 0;
+}
+
+/* Appends the ports of the switch that a name of fault_options.peers stands for, each with a comma. */
+static struct err *add_ports(struct cluster *c, const struct topology_node *own, const char *name,
+			     struct buf *out)
+{
+	const struct topology *t = &c->topology;
+	const struct topology_node *named = NULL;
+	const size_t len = out->len;
+
+	if (strcmp(name, "clients") == 0) {
+		buf_add_str(out, TOPOLOGY_HOST_PORT ",");
+		return NULL;
+	}
+	if (strcmp(name, "masters") != 0 && strcmp(name, "nodes") != 0)
+		TRY(fault_find_node(c, name, &named));
+	for (const struct topology_node *n = t->nodes; n < t->nodes + t->node_count; n++)
+		if ((n == named || is_in_group(n, name)) && strcmp(n->netns, own->netns) != 0)
+			buf_printf(out, "%s,", n->fabric_if);
+	return out->len > len ? NULL
+			      : err_new(ERR_BAD_REQUEST, "'%s' is no other machine than %s", name,
+					own->name);
+}
+
+static struct err *find_ports(struct cluster *c, const struct topology_node *own, const char *peers,
+			      const char **ret)
+{
+	char *rest = arena_strdup(&c->arena, peers);
+	scoped_buf ports = { 0 };
+
+	while (*rest != '\0')
+		TRY(add_ports(c, own, strsep(&rest, ","), &ports));
+	*ret = arena_text(&c->arena, buf_bytes(&ports));
+	return NULL;
+}
+
 /* The word behind `label` in the output of ip; "" if there is none. */
 static struct err *read_link_address(struct cluster *c, const char *const *argv, const char *label,
 				     const char **ret)
@@ -186,6 +235,19 @@ static struct err *set_connected(const struct topology *t, const struct topology
 	return host_ip(t->fabric, &commands);
 }
 
+static struct err *lose_packets(struct cluster *c, enum fault fault, const struct topology_node *n,
+				const struct fault_options *options)
+{
+	struct grey_loss loss = faults[fault].loss;
+
+	if (options->peers != NULL)
+		TRY(find_ports(c, n, options->peers, &loss.ports));
+	else if (fault == FAULT_PARTITION)
+		return set_connected(&c->topology, n, false);
+	loss.percent = options->loss_percent ?: loss.percent;
+	return grey_network_add(&c->topology, n, &loss);
+}
+
 static bool shows_something(const char *const *argv)
 {
 	scoped_buf output = { 0 };
@@ -235,10 +297,10 @@ static struct err *power_off(struct cluster *c, const struct topology_node *n)
 	scoped_buf link = { 0 }, netns = { 0 };
 
 	TRY(forgive_lost_link(t, n, set_connected(t, n, false)));
+	TRY(throttle_end(c, n));
 	TRY(signal_if_running(c, n, SIGKILL));
 	if (!n->master)
-		TRY(host_leftovers_remove(cluster_path(c, "%s", n->name),
-					  arena_printf(&c->arena, "/%s/%s", t->tag, n->name)));
+		TRY(host_leftovers_remove(cluster_path(c, "%s", n->name), cluster_cgroup(c, n)));
 	buf_printf(&link, "link delete %s\n", n->fabric_if);
 	TRY(forgive_lost_link(t, n, host_ip(t->fabric, &link)));
 	buf_printf(&netns, "netns delete %s\n", n->netns);
@@ -252,6 +314,8 @@ static struct err *repair_machine(struct cluster *c, const struct topology_node 
 		TRY(power_off(c, n));
 	TRY(cluster_build_network(&c->topology, n));
 	TRY(set_connected(&c->topology, n, true));
+	TRY(grey_network_end(&c->topology, n));
+	TRY(throttle_end(c, n));
 	TRY(traced_disk_end(c, n));
 	/* A start checks all files, and repairs them before the daemon is ready. */
 	return signal_if_running(c, n, damaged_disk_is_in_use(c, n) ? SIGKILL : SIGCONT);
@@ -309,8 +373,8 @@ struct err *fault_heal_all(struct cluster *c)
 	return start_machines(c, t->nodes, t->node_count);
 }
 
-static struct err *cause_fault(struct cluster *c, enum fault fault, const struct topology_node *n,
-			       long delay_ms)
+struct err *fault_cause_with(struct cluster *c, enum fault fault, const struct topology_node *n,
+			     const struct fault_options *options)
 {
 	if (fault != FAULT_HEAL && !host_netns_exists(n->netns))
 		return err_new(ERR_CONFLICT,
@@ -325,11 +389,17 @@ static struct err *cause_fault(struct cluster *c, enum fault fault, const struct
 	case FAULT_PAUSE:
 		return send_signal(c, n, SIGSTOP);
 	case FAULT_PARTITION:
-		return set_connected(&c->topology, n, false);
+	case FAULT_DEAF:
+	case FAULT_MUTE:
+	case FAULT_LOSSY:
+	case FAULT_MTU_HOLE:
+		return lose_packets(c, fault, n, options);
+	case FAULT_SLOW:
+		return throttle_begin(c, n);
 	case FAULT_POWER_OFF:
 		return power_off(c, n);
 	case FAULT_SLOW_DISK:
-		return traced_disk_slow(c, n, delay_ms);
+		return traced_disk_slow(c, n, options->delay_ms ?: SLOW_DISK_DELAY_MS);
 	case FAULT_FULL_DISK:
 		return traced_disk_fill(c, n);
 	case FAULT_DAMAGED_DISK:
@@ -341,13 +411,13 @@ static struct err *cause_fault(struct cluster *c, enum fault fault, const struct
 
 struct err *fault_cause(struct cluster *c, enum fault fault, const struct topology_node *n)
 {
-	return cause_fault(c, fault, n, SLOW_DISK_DELAY_MS);
+	return fault_cause_with(c, fault, n, &(struct fault_options){ 0 });
 }
 
 /* ---- the command ---- */
 
 static struct err *cause_by_name(struct cluster *c, enum fault fault, const char *name,
-				 long delay_ms)
+				 const struct fault_options *options)
 {
 	const struct topology_node *n = NULL;
 
@@ -360,24 +430,36 @@ static struct err *cause_by_name(struct cluster *c, enum fault fault, const char
 		progress("this heals the present leader; 'tripod lab fault heal all' also heals a "
 			 "former one");
 	TRY(fault_find_node(c, name, &n));
-	TRY(cause_fault(c, fault, n, delay_ms));
-	printf("%s %s\n", n->name, faults[fault].result);
+	TRY(fault_cause_with(c, fault, n, options));
+	if (options->peers != NULL)
+		printf("%s %s, but only towards %.*s\n", n->name, faults[fault].result,
+		       (int)strlen(options->peers) - 1, options->peers);
+	else
+		printf("%s %s\n", n->name, faults[fault].result);
 	return NULL;
 }
 
 struct err *run_lab_fault(struct call *call)
 {
-	long delay_ms = call_number(call, "delay");
+	const struct fault_options options = { call_number(call, "delay"),
+					       (unsigned)call_number(call, "loss"),
+					       call_text(call, "towards") };
 	enum fault fault = 0;
 	struct cluster c;
 	struct err *e;
 
 	for (; strcmp(call->arguments[0], faults[fault].name) != 0; fault++)
 		ASSERT(fault + 1 < FAULT_COUNT);
-	if (delay_ms != 0 && fault != FAULT_SLOW_DISK)
+	if (options.delay_ms != 0 && fault != FAULT_SLOW_DISK)
 		return err_new(ERR_BAD_REQUEST, "option '--delay' is only for slow-disk");
+	if (options.loss_percent != 0 && fault != FAULT_LOSSY)
+		return err_new(ERR_BAD_REQUEST, "option '--loss' is only for lossy");
+	if (options.peers != NULL && !faults[fault].loss.to_machine &&
+	    !faults[fault].loss.from_machine)
+		return err_new(ERR_BAD_REQUEST, "option '--towards' is only for partition, deaf, "
+						"mute, lossy and mtu-hole");
 	TRY(fault_open_cluster(&c, masters_lab_dir(call)));
-	e = cause_by_name(&c, fault, call->arguments[1], delay_ms ?: SLOW_DISK_DELAY_MS);
+	e = cause_by_name(&c, fault, call->arguments[1], &options);
 	cluster_close(&c);
 	return e;
 }

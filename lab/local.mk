@@ -24,8 +24,12 @@ cli_libcli_a_SOURCES += \
 	lab/drill/traffic.h \
 	lab/fault.c \
 	lab/fault.h \
+	lab/grey_network.c \
+	lab/grey_network.h \
 	lab/images.c \
 	lab/images.h \
+	lab/throttle.c \
+	lab/throttle.h \
 	lab/traced_disk.c \
 	lab/traced_disk.h \
 	lab/up.c

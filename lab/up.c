@@ -486,7 +486,7 @@ static struct err *write_agent_config(struct cluster *c, const struct topology_n
 	value_set(&c->arena, &config, "masters", masters);
 	set_text(c, &config, "clusterDNS",
 		 t->family == TOPOLOGY_IPV6 ? "fd00:10:96::a" : "10.96.0.10");
-	set_text(c, &config, "cgroup", arena_printf(&c->arena, "/%s/%s", t->tag, n->name));
+	set_text(c, &config, "cgroup", cluster_cgroup(c, n));
 	set_text(c, &config, "serviceCIDR", choose_service_range(c));
 	set_number(c, &options, "hollow", (int64_t)hollow);
 	if (hollow == 0) {

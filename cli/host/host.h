@@ -9,6 +9,11 @@
 #include "daemon/installation/host_daemon.h"
 
 bool host_netns_exists(const char *netns);
+/* Moves this thread into the namespace, until host_netns_leave takes the descriptor back. */
+struct err *host_netns_enter(const char *netns, int *ret_home) MUST_CHECK;
+void host_netns_leave(int home);
+/* One transaction of nftables. It sees only the tables whose names begin with "tripod". */
+struct err *host_nft(const char *netns, const struct buf *commands) MUST_CHECK;
 /* Is an address with this prefix ("198.18.7", "2001:2:0:1007") on an interface of this machine, other than
  * `except`? */
 bool host_network_used(const char *prefix, const char *except);

@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <sched.h>
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "agent/network/nft_child.h"
 #include "base/ip.h"
 #include "base/os/directory.h"
 
@@ -63,4 +65,43 @@ struct err *host_netns_delete_all(const char *prefix)
 			buf_printf(&commands, "netns delete %s\n", entry->d_name);
 	}
 	return host_ip(NULL, &commands);
+}
+
+struct err *host_netns_enter(const char *netns, int *ret_home)
+{
+	scoped_free char *path = mem_printf(NETNS_DIR "/%s", netns);
+	scoped_fd there = open(path, O_RDONLY | O_CLOEXEC);
+	int home = there < 0 ? -1 : open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+	struct err *e;
+
+	if (home >= 0 && setns(there, CLONE_NEWNET) == 0) {
+		*ret_home = home;
+		return NULL;
+	}
+	e = err_errno(errno, "cannot enter the network namespace %s", netns);
+	if (home >= 0)
+		close(home);
+	return e;
+}
+
+void host_netns_leave(int home)
+{
+	const int result = setns(home, CLONE_NEWNET);
+
+	ASSERT(result == 0);
+	close(home);
+}
+
+struct err *host_nft(const char *netns, const struct buf *commands)
+{
+	struct nft_child child = { 0 };
+	scoped_buf output = { 0 };
+	struct err *e;
+	int home = -1;
+
+	TRY(host_netns_enter(netns, &home));
+	e = nft_child_run(&child, buf_bytes(commands), NFT_SCOPE_OWN, &output);
+	nft_child_stop(&child);
+	host_netns_leave(home);
+	return err_wrap(e, "in network namespace %s", netns);
 }

@@ -111,6 +111,11 @@ void cluster_close(struct cluster *c)
 	arena_deinit(&c->arena);
 }
 
+const char *cluster_cgroup(struct cluster *c, const struct topology_node *n)
+{
+	return arena_printf(&c->arena, "/%s/%s", c->topology.tag, n->name);
+}
+
 struct host_daemon cluster_daemon(struct cluster *c, const struct topology_node *n,
 				  const char *notify)
 {

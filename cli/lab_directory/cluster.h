@@ -42,6 +42,8 @@ void cluster_close(struct cluster *c);
 struct topology_size cluster_file_size(const struct cluster_file *file);
 /* DIR/..., in the arena. The format must be a literal. */
 #define cluster_path(c, fmt, ...) arena_printf(&(c)->arena, "%s/" fmt, (c)->dir, ##__VA_ARGS__)
+/* The parent of the control groups of a machine's pods, in the arena. */
+const char *cluster_cgroup(struct cluster *c, const struct topology_node *n);
 /* Describes how a node's daemon is started and later found again. */
 struct host_daemon cluster_daemon(struct cluster *c, const struct topology_node *n,
 				  const char *notify);

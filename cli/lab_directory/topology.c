@@ -52,6 +52,8 @@ static void fill_node(struct topology *t, bool master, unsigned host, const char
 	n->master = master;
 	snprintf(n->name, sizeof(n->name), "%s", name);
 	snprintf(n->netns, sizeof(n->netns), "%s-%s", tag, name);
+	snprintf(n->link_address, sizeof(n->link_address), "02:00:00:%02x:%02x:%02x",
+		 (t->network >> 8) & 0xff, t->network & 0xff, host & 0xff);
 	format_address(t, t->family == TOPOLOGY_IPV6, host, n->address);
 	if (t->family == TOPOLOGY_DUAL)
 		format_address(t, true, host, n->other_address);
@@ -122,8 +124,8 @@ void topology_fabric_commands(const struct topology *t, struct buf *out_root,
 	char host[40];
 
 	buf_printf(out_root, "netns add %s\n", t->fabric);
-	buf_printf(out_root, "link add %s type veth peer name host netns %s\n", t->host_if,
-		   t->fabric);
+	buf_printf(out_root, "link add %s type veth peer name " TOPOLOGY_HOST_PORT " netns %s\n",
+		   t->host_if, t->fabric);
 	for (int v6 = 0; v6 < 2; v6++) {
 		format_address(t, v6, 1, host);
 		if (has_family(t, v6))
@@ -133,7 +135,7 @@ void topology_fabric_commands(const struct topology *t, struct buf *out_root,
 	buf_printf(out_fabric, "link set lo up\n");
 	buf_printf(out_fabric, "link add br0 type bridge\n");
 	buf_printf(out_fabric, "link set br0 up\n");
-	buf_printf(out_fabric, "link set host master br0 up\n");
+	buf_printf(out_fabric, "link set " TOPOLOGY_HOST_PORT " master br0 up\n");
 }
 
 void topology_node_commands(const struct topology *t, const struct topology_node *n,
@@ -142,8 +144,8 @@ void topology_node_commands(const struct topology *t, const struct topology_node
 	char host[40];
 
 	buf_printf(out_root, "netns add %s\n", n->netns);
-	buf_printf(out_fabric, "link add %s type veth peer name eth0 netns %s\n", n->fabric_if,
-		   n->netns);
+	buf_printf(out_fabric, "link add %s type veth peer name eth0 address %s netns %s\n",
+		   n->fabric_if, n->link_address, n->netns);
 	buf_printf(out_fabric, "link set %s master br0 up\n", n->fabric_if);
 	buf_printf(out_node, "link set lo up\n");
 	add_address(n->address, "eth0", out_node);

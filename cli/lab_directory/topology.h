@@ -24,6 +24,7 @@
 #define TOPOLOGY_NODES_MAX   (TOPOLOGY_MASTERS_MAX + TOPOLOGY_AGENTS_MAX + 2)
 #define TOPOLOGY_HOLLOW_MAX  10000
 #define TOPOLOGY_NETWORKS    512
+#define TOPOLOGY_HOST_PORT   "host" /* The end of this machine's veth in the fabric. */
 
 enum topology_family { TOPOLOGY_IPV4, TOPOLOGY_IPV6, TOPOLOGY_DUAL };
 
@@ -31,6 +32,8 @@ struct topology_node {
 	char name[24];      /* "master-1", "agent-2" */
 	char netns[40];     /* "tp1a2b3c-master-1" */
 	char fabric_if[16]; /* The veth's end in the fabric: "m1", "a12". */
+	char link_address
+		[18]; /* Of eth0. It outlasts a power cut, as that of a real machine does. */
 	char address[40];
 	char other_address[40]; /* TOPOLOGY_DUAL: the IPv6 address; else "". */
 	bool master;            /* It runs `tripod master`, as the witness does. */

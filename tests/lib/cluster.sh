@@ -196,6 +196,23 @@ net_cut() {
 		}
 	END
 }
+# delay_machine NAME MILLISECONDS: frames to and from the machine take so much longer, until it is powered off.
+# A tap takes the place of its port in the switch, so that the other faults still work.
+delay_machine() {
+	local ip=(ip -n "$TAG-fabric") port=${1/#master-/m}
+
+	port=${port/#agent-/a}
+	"${ip[@]}" -batch - <<-END || return
+		link add $port-line up type bridge
+		link set $port down
+		link set $port name $port-wire master $port-line up
+		tuntap add $port-tap mode tap
+		tuntap add $port mode tap
+		link set $port-tap master $port-line txqueuelen 10000 up
+		link set $port master br0 txqueuelen 10000 up
+	END
+	nsenter "--net=/run/netns/$TAG-fabric" nice -n -10 python3 "$tree/tests/lib/delay_line.py" "$port" "$port-tap" "$2" &
+}
 # "m1" of master-1: its port in the fabric.
 port_of() {
 	echo "m${1#master-}"
