@@ -247,8 +247,10 @@ static void on_session_change(void *data)
 	session_status_get(a->session, &st);
 	if (st.connected && a->node != NULL)
 		node_registration_retry(a->node);
-	if (a->machine != NULL)
-		machine_set_virtual_ips(a->machine, st.virtual_ip, st.other_virtual_ip);
+	if (a->machine == NULL)
+		return;
+	machine_set_virtual_ips(a->machine, st.virtual_ip, st.other_virtual_ip);
+	machine_set_connected(a->machine, st.connected);
 }
 
 static void on_ca(void *data)

@@ -919,6 +919,11 @@ void machine_set_virtual_ips(struct machine *m, const char *ip, const char *othe
 	network_set_virtual_ips(m->network, ip, other);
 }
 
+void machine_set_connected(struct machine *m, bool has_master)
+{
+	network_set_connected(m->network, has_master);
+}
+
 size_t machine_pods(const struct machine *m)
 {
 	return agent_pods_count(m->pods);

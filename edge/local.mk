@@ -7,6 +7,8 @@ agent_network_libnetwork_a_SOURCES += \
 	edge/announce/claims.h \
 	edge/announce/election.c \
 	edge/announce/election.h \
+	edge/announce/link_check.c \
+	edge/announce/link_check.h \
 	edge/dns/dns.h \
 	edge/dns/dns_cache.c \
 	edge/dns/dns_cache.h \

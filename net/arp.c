@@ -57,17 +57,17 @@ void arp_close(struct arp *a)
 	a->fd = -1;
 }
 
-bool arp_read_request(const struct arp *a, struct arp_request *ret)
+enum arp_frame arp_read(const struct arp *a, struct arp_request *ret)
 {
 	struct ether_arp arp;
 
 	if (recv(a->fd, &arp, sizeof(arp), MSG_DONTWAIT) != (ssize_t)sizeof(arp) ||
-	    ntohs(arp.arp_op) != ARPOP_REQUEST)
-		return false;
+	    (ntohs(arp.arp_op) != ARPOP_REQUEST && ntohs(arp.arp_op) != ARPOP_REPLY))
+		return ARP_NOTHING;
 	memcpy(ret->target, arp.arp_tpa, sizeof(ret->target));
 	memcpy(ret->mac, arp.arp_sha, sizeof(ret->mac));
 	memcpy(ret->sender, arp.arp_spa, sizeof(ret->sender));
-	return true;
+	return ntohs(arp.arp_op) == ARPOP_REQUEST ? ARP_REQUEST : ARP_REPLY;
 }
 
 static void send_frame(const struct arp *a, uint16_t operation, const uint8_t *address,
@@ -94,6 +94,11 @@ static void send_frame(const struct arp *a, uint16_t operation, const uint8_t *a
 void arp_reply(const struct arp *a, const struct arp_request *request)
 {
 	send_frame(a, ARPOP_REPLY, request->target, request->mac, request->sender);
+}
+
+void arp_ask(const struct arp *a, const uint8_t sender[4], const uint8_t target[4])
+{
+	send_frame(a, ARPOP_REQUEST, sender, broadcast, target);
 }
 
 void arp_announce(const struct arp *a, const uint8_t address[4])

@@ -22,8 +22,15 @@ struct arp_request {
 	uint8_t mac[6];    /* Of the sender, */
 	uint8_t sender[4]; /* and its address. */
 };
-/* Reads one frame without waiting. Returns false if it is no request, or there is none. */
-bool arp_read_request(const struct arp *a, struct arp_request *ret);
+enum arp_frame { ARP_NOTHING, ARP_REQUEST, ARP_REPLY };
+/* Reads one frame without waiting. A reply has the same fields. */
+enum arp_frame arp_read(const struct arp *a, struct arp_request *ret);
+static inline bool arp_read_request(const struct arp *a, struct arp_request *ret)
+{
+	return arp_read(a, ret) == ARP_REQUEST;
+}
+/* Asks all neighbours who has the target. `sender` is an address of this interface. */
+void arp_ask(const struct arp *a, const uint8_t sender[4], const uint8_t target[4]);
 /* Answers that the requested address is at this interface. */
 void arp_reply(const struct arp *a, const struct arp_request *request);
 /* Announces to all neighbours that the address is at this interface (RFC 5227 section 3). */

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 
 struct ndp {
-	int fd; /* Readable when a solicitation has arrived. -1: closed. */
+	int fd; /* Readable when a message has arrived. -1: closed. */
 	int group_fd;
 	int interface_index;
 	uint8_t mac[6];
@@ -23,8 +23,15 @@ struct ndp_solicitation {
 	uint8_t sender[16]; /* All zero: the sender tests whether the address is free. */
 	uint8_t mac[6];     /* Of the sender. */
 };
-/* Reads one message without waiting. Returns false if it is invalid, or there is none. */
-bool ndp_read_solicitation(const struct ndp *n, struct ndp_solicitation *ret);
+enum ndp_message { NDP_NOTHING, NDP_SOLICITATION, NDP_ADVERTISEMENT };
+/* Reads one message without waiting. An advertisement has the same fields. */
+enum ndp_message ndp_read(const struct ndp *n, struct ndp_solicitation *ret);
+static inline bool ndp_read_solicitation(const struct ndp *n, struct ndp_solicitation *ret)
+{
+	return ndp_read(n, ret) == NDP_SOLICITATION;
+}
+/* Asks who has the target. `sender` is an address of this interface. */
+void ndp_ask(const struct ndp *n, const uint8_t sender[16], const uint8_t target[16]);
 /* Answers that the requested address is at this interface. */
 void ndp_reply(const struct ndp *n, const struct ndp_solicitation *s);
 /* Announces to all neighbours that the address is at this interface (RFC 4861, 7.2.6), and receives

@@ -26,8 +26,6 @@
 #define QUEUE_FD      3
 #define PROGRAM_FD    4
 #define CHECK_MS      200
-/* Longer than a restart of the agent. After that, nodes with current rules should get the addresses. */
-#define OFFER_CHECKS (10000 / CHECK_MS)
 
 struct supervisor {
 	enum { SERVING, ENDING } state;
@@ -37,7 +35,6 @@ struct supervisor {
 	struct loop_fd_watch listener;
 	struct loop_timer check;
 	size_t agent_count;
-	unsigned checks_alone; /* In a row. */
 	/* One of these. */
 	struct edge_replay *replay;
 	struct announce *announce;
@@ -91,12 +88,8 @@ static void check_file(struct supervisor *s)
 static void on_check(struct loop_timer *timer)
 {
 	struct supervisor *s = container_of(timer, struct supervisor, check);
-	const bool is_alone = s->agent_count == 0;
 
 	loop_timer_start(timer, CHECK_MS);
-	s->checks_alone = is_alone ? s->checks_alone + 1 : 0;
-	if (s->announce != NULL && is_alone && s->checks_alone % OFFER_CHECKS == 0)
-		announce_offer(s->announce);
 	check_file(s);
 }
 

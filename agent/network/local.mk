@@ -155,6 +155,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent_network/departure.c \
 	tests/unit/agent_network/dns_cache.c \
 	tests/unit/agent_network/dns_forward.c \
+	tests/unit/agent/balancer_addresses.c \
 	tests/unit/agent/election.c \
 	tests/unit/agent/firewall_listing.c \
 	tests/unit/agent/nft.c \

@@ -366,6 +366,12 @@ void network_set_virtual_ips(struct network *n, const char *ip, const char *othe
 		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
 }
 
+void network_set_connected(struct network *n, bool has_master)
+{
+	if (!n->closing.has_begun)
+		balancers_set_connected(n->balancers, has_master);
+}
+
 /* ---- watches ---- */
 
 static void on_synced(struct watch *w)
@@ -568,6 +574,7 @@ static void open_balancers(struct network *n)
 					   .keys = n->config.keys,
 					   .dir = n->config.dir,
 					   .device = n->uplink.device,
+					   .nodes = &n->nodes,
 					   .services = &n->services,
 					   .rules = n->rules,
 					   .setup = n->config.setup,
@@ -575,6 +582,7 @@ static void open_balancers(struct network *n)
 					   .data = n->config.data };
 
 	ip_parse(BYTES_STR(get_node_address(n, get_node_address(n, false) == NULL)), &config.node);
+	config.link = n->uplink.links[ip_is_v6(&config.node)];
 	n->balancers = balancers_new(&config);
 }
 

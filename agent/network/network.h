@@ -80,6 +80,7 @@ bool network_is_in_cluster(const struct network *n, const struct ip *ip);
 
 /* The masters' virtual IPs, which no Service may take over; "" = none. */
 void network_set_virtual_ips(struct network *n, const char *ip, const char *other);
+void network_set_connected(struct network *n, bool has_master);
 
 /* For further tables. Their owners end before network_close. */
 struct nft *network_nft(struct network *n);

@@ -2,6 +2,7 @@
 /* io: finds the interface of the node's addresses. Fails unless one interface has them all. */
 #include <errno.h>
 #include <ifaddrs.h>
+#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
@@ -12,6 +13,7 @@
 #include "agent/network/uplink.h"
 #include "agent/network/wireguard/wireguard.h"
 #include "base/cause/cause.h"
+#include "net/link/netlink.h"
 
 #define VXLAN_BYTES 50 /* Overhead over IPv4. */
 #define V6_BYTES    20 /* By which IPv6 headers are longer. */
@@ -99,4 +101,34 @@ struct err *uplink_find(const struct config_agent *keys, struct uplink *ret)
 	TRY(find_devices(keys, ret));
 	find_mtu(keys, ret);
 	return NULL;
+}
+
+struct router_search {
+	uint32_t device;
+	struct ip found;
+};
+
+static void on_route(void *data, uint16_t type, struct bytes body)
+{
+	struct router_search *s = data;
+
+	if (type == RTM_NEWROUTE && netlink_u32(body, sizeof(struct rtmsg), RTA_OIF) == s->device)
+		ip_from_bytes(netlink_attribute(body, sizeof(struct rtmsg), RTA_GATEWAY),
+			      &s->found);
+}
+
+/* Looks up an address that no network has (RFC 7600, RFC 6666). That sends nothing. */
+struct ip uplink_find_router(const char *device, bool v6)
+{
+	static const struct ip nowhere[] = { { 4, { 192, 0, 0, 8 } }, { 16, { 1, 0, [15] = 1 } } };
+	const struct rtmsg header = { .rtm_family = v6 ? AF_INET6 : AF_INET,
+				      .rtm_dst_len = (uint8_t)ip_bits(&nowhere[v6]) };
+	struct router_search search = { .device = if_nametoindex(device) };
+	scoped_buf request = { 0 };
+
+	buf_add(&request, &header, sizeof(header));
+	netlink_put(&request, RTA_DST, nowhere[v6].bytes, nowhere[v6].len);
+	err_free(netlink_request(NETLINK_ROUTE, RTM_GETROUTE, false, buf_bytes(&request), on_route,
+				 &search));
+	return search.found;
 }

@@ -15,5 +15,7 @@ struct uplink {
 	unsigned mtu;         /* For pod interfaces. */
 };
 struct err *uplink_find(const struct config_agent *keys, struct uplink *ret) MUST_CHECK;
+/* The router through which the device reaches other networks; len 0: there is none. */
+struct ip uplink_find_router(const char *device, bool v6);
 
 #endif

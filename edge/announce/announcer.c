@@ -31,7 +31,6 @@ struct announcer {
 		struct announcer *owner;
 	} readers[SOCKETS];
 	struct loop_timer timer;
-	uint64_t claim_ms; /* When all claims are sent again. */
 	struct election election;
 	struct election_effects effects; /* Not yet carried out. */
 };
@@ -58,52 +57,67 @@ static void close_sockets(struct announcer *a)
 	a->claims.fd = -1;
 }
 
-static void answer_requests(const struct announcer *a)
+static void read_arp(struct announcer *a)
 {
 	struct pollfd ready = { .fd = a->arp.fd, .events = POLLIN };
 
 	for (int i = 0; i < FRAMES_A_TURN && poll(&ready, 1, 0) > 0; i++) {
-		struct arp_request request;
-		struct ip target = { .len = 4 };
+		struct arp_request frame;
+		const enum arp_frame kind = arp_read(&a->arp, &frame);
+		struct ip ip = { .len = 4 };
 
-		if (!arp_read_request(&a->arp, &request))
+		if (kind == ARP_NOTHING)
 			continue;
-		memcpy(target.bytes, request.target, 4);
-		if (election_holds(&a->election, &target))
-			arp_reply(&a->arp, &request);
+		memcpy(ip.bytes, kind == ARP_REPLY ? frame.sender : frame.target, ip.len);
+		if (kind == ARP_REPLY)
+			election_add_answer(&a->election, &ip, loop_now_ms(a->loop));
+		else if (election_holds(&a->election, &ip))
+			arp_reply(&a->arp, &frame);
 	}
 }
 
-static void answer_solicitations(const struct announcer *a)
+static void read_ndp(struct announcer *a)
 {
 	struct pollfd ready = { .fd = a->ndp.fd, .events = POLLIN };
 
 	for (int i = 0; i < FRAMES_A_TURN && poll(&ready, 1, 0) > 0; i++) {
-		struct ndp_solicitation s;
+		struct ndp_solicitation message;
+		const enum ndp_message kind = ndp_read(&a->ndp, &message);
 		struct ip target = { .len = 16 };
 
-		if (!ndp_read_solicitation(&a->ndp, &s))
+		if (kind == NDP_NOTHING)
 			continue;
-		memcpy(target.bytes, s.target, 16);
-		if (election_holds(&a->election, &target))
-			ndp_reply(&a->ndp, &s);
+		memcpy(target.bytes, message.target, target.len);
+		if (kind == NDP_ADVERTISEMENT)
+			election_add_answer(&a->election, &target, loop_now_ms(a->loop));
+		else if (election_holds(&a->election, &target))
+			ndp_reply(&a->ndp, &message);
 	}
 }
 
 static void send_effects(struct announcer *a)
 {
-	for (size_t i = 0; i < a->effects.announce_count; i++) {
-		const struct ip *ip = &a->effects.announce[i];
+	const struct ip *node = &a->election.node;
+
+	for (size_t i = 0; i < a->effects.announce.count; i++) {
+		const struct ip *ip = &a->effects.announce.items[i];
 
 		if (ip->len == 4 && a->arp.fd >= 0)
 			arp_announce(&a->arp, ip->bytes);
 		if (ip->len == 16 && a->ndp.fd >= 0)
 			ndp_announce(&a->ndp, ip->bytes);
 	}
+	for (size_t i = 0; i < a->effects.probed.count; i++) {
+		const struct ip *ip = &a->effects.probed.items[i];
+
+		if (node->len == 4 && a->arp.fd >= 0)
+			arp_ask(&a->arp, node->bytes, ip->bytes);
+		if (node->len == 16 && a->ndp.fd >= 0)
+			ndp_ask(&a->ndp, node->bytes, ip->bytes);
+	}
 	if (a->claims.fd >= 0)
 		claims_send(&a->claims, &a->effects);
-	a->effects.announce_count = 0;
-	a->effects.claim_count = 0;
+	election_effects_clear(&a->effects);
 }
 
 /* ---- the election ---- */
@@ -124,30 +138,41 @@ static void on_claim(void *data, const struct ip *from, const struct election_cl
 		report_change(a, (struct election_claim){ .ip = claim->ip, .released = true });
 }
 
+static bool on_missing(void *data, const struct ip *address)
+{
+	const struct announcer *a = data;
+
+	return election_vouches_for(&a->election, address, loop_now_ms(a->loop));
+}
+
+static void on_relayed(void *data, const struct ip *address)
+{
+	struct announcer *a = data;
+
+	election_receive_relayed(&a->election, address, loop_now_ms(a->loop));
+}
+
 static void run_turn(struct announcer *a)
 {
+	const struct claims_reader reader = { on_claim, on_missing, on_relayed, a };
 	const uint64_t now_ms = loop_now_ms(a->loop);
 
 	if (has_lost_link(a)) {
 		close_sockets(a);
 		edge_link_send(a->agent, &(struct edge_message){ .type = EDGE_ANNOUNCE_NO_LINK });
 	}
-	/* Claims come first: after a pause of this process, a living holder would seem dead. */
+	/* Input comes first: after a pause of this process, a living holder would seem dead. */
 	for (int i = 0; i < FRAMES_A_TURN && a->claims.fd >= 0; i++) {
-		if (!claims_receive(&a->claims, on_claim, a))
+		if (!claims_receive(&a->claims, &reader))
 			break;
 	}
+	read_arp(a);
+	read_ndp(a);
 	election_step(&a->election, now_ms, &a->effects);
-	for (size_t i = 0; i < a->effects.claim_count; i++)
+	for (size_t i = 0; i < a->effects.change_count; i++)
 		report_change(a, a->effects.claims[i]);
-	if (now_ms >= a->claim_ms) {
-		election_claims(&a->election, &a->effects);
-		a->claim_ms = now_ms + ELECTION_CLAIM_MS;
-	}
 	send_effects(a);
-	answer_requests(a);
-	answer_solicitations(a);
-	loop_timer_start(&a->timer, min(a->effects.next_ms, a->claim_ms) - now_ms);
+	loop_timer_start(&a->timer, a->effects.next_ms - min(a->effects.next_ms, now_ms));
 	if (a->election.count == 0)
 		loop_stop(a->loop);
 }
@@ -169,7 +194,6 @@ static struct err *watch_socket(struct announcer *a, struct reader *reader, int 
 	ASSERT(reader->watch.poll == NULL);
 	*reader = (struct reader){ .watch = { .on_readable = on_readable }, .owner = a };
 	election_rejoin(&a->election, loop_now_ms(a->loop));
-	a->claim_ms = 0;
 	return loop_watch_fd(a->loop, &reader->watch, fd);
 }
 
@@ -194,16 +218,12 @@ struct err *announcer_apply(struct announcer *a, const struct edge_message *m)
 	case EDGE_ANNOUNCE_ADDRESSES:
 		a->election.node = m->addresses.node;
 		a->claims.node = m->addresses.node;
+		a->election.link.neighbours = m->addresses.neighbours;
 		election_set(&a->election, m->addresses.items, m->addresses.count,
 			     loop_now_ms(a->loop), &a->effects);
 		return NULL;
 	case EDGE_ANNOUNCE_RESUME:
-		election_resume(&a->election, &m->claim);
-		return NULL;
-	case EDGE_ANNOUNCE_OFFER:
-		election_offer(&a->election, &a->effects);
-		send_effects(a);
-		a->claim_ms = loop_now_ms(a->loop) + ELECTION_OFFER_MS;
+		election_resume(&a->election, &m->claim, loop_now_ms(a->loop));
 		return NULL;
 	case EDGE_ANNOUNCE_ARP:
 		set_interface(a, m);

@@ -10,7 +10,7 @@
 
 #define LINK_TTL 255 /* Routers decrease it, so only neighbours can send it (RFC 5082). */
 /* A datagram of this many claims fits an Ethernet frame. */
-#define DATAGRAM_CLAIMS 64
+#define DATAGRAM_CLAIMS 32
 #define DATAGRAM_BYTES  1500
 
 /* Claims are sent to all nodes of the link: by broadcast, or to the multicast group of a node without IPv4. */
@@ -53,69 +53,17 @@ struct err *claims_open(const char *device, const struct ip *node, int *ret_fd)
 	return NULL;
 }
 
-void claims_parse(const struct ip *from, struct bytes datagram, claim_fn *on_claim, void *data)
-{
-	Tripod__V1__Claims *message = tripod__v1__claims__unpack(NULL, datagram.len, datagram.data);
-
-	for (size_t i = 0; message != NULL && i < message->n_claim; i++) {
-		const Tripod__V1__Claim *c = message->claim[i];
-		struct election_claim claim = { .term = c->term, .released = c->released != 0 };
-
-		if (!ip_from_bytes(BYTES(c->address.data, c->address.len), &claim.ip))
-			continue;
-		on_claim(data, from, &claim);
-	}
-	if (message != NULL)
-		tripod__v1__claims__free_unpacked(message, NULL);
-}
-
-static int received_ttl(const struct claim_protocol *p, struct msghdr *m)
-{
-	for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c != NULL; c = CMSG_NXTHDR(m, c)) {
-		int ttl;
-
-		if (c->cmsg_level != p->level || c->cmsg_type != p->received_ttl)
-			continue;
-		memcpy(&ttl, CMSG_DATA(c), sizeof(ttl));
-		return ttl;
-	}
-	return 0;
-}
-
-bool claims_receive(const struct claims_socket *s, claim_fn *on_claim, void *data)
-{
-	uint8_t datagram[DATAGRAM_BYTES];
-	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))];
-	struct sockaddr_storage from = { 0 };
-	struct iovec part = { .iov_base = datagram, .iov_len = sizeof(datagram) };
-	struct msghdr m = { .msg_name = &from,
-			    .msg_namelen = sizeof(from),
-			    .msg_iov = &part,
-			    .msg_iovlen = 1,
-			    .msg_control = control,
-			    .msg_controllen = sizeof(control) };
-	ssize_t n = recvmsg(s->fd, &m, 0);
-	struct ip sender;
-
-	if (n < 0)
-		return false;
-	/* Broadcasts are also delivered to their sender. */
-	if (ip_from_socket((const struct sockaddr *)&from, &sender) &&
-	    received_ttl(get_protocol(&s->node), &m) == LINK_TTL && ip_cmp(&sender, &s->node) != 0)
-		claims_parse(&sender, BYTES(datagram, (size_t)n), on_claim, data);
-	return true;
-}
-
 /* Uses the node's address as source, by which others compare claims, also if the interface has
  * several. */
-static void send_datagram(const struct claims_socket *s, struct bytes data)
+static void send_datagram(const struct claims_socket *s, const struct ip *receiver,
+			  struct bytes data)
 {
 	const struct claim_protocol *p = get_protocol(&s->node);
 	struct sockaddr_storage to;
 	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(struct in6_pktinfo))] = { 0 };
 	struct iovec part = { .iov_base = (void *)(uintptr_t)data.data, .iov_len = data.len };
 	struct msghdr m = { .msg_name = &to,
-			    .msg_namelen = ip_to_socket(&p->all, ANNOUNCE_PORT, &to),
+			    .msg_namelen = ip_to_socket(receiver, ANNOUNCE_PORT, &to),
 			    .msg_iov = &part,
 			    .msg_iovlen = 1,
 			    .msg_control = control,
@@ -136,8 +84,120 @@ static void send_datagram(const struct claims_socket *s, struct bytes data)
 	(void)!sendmsg(s->fd, &m, 0);
 }
 
+static void pack_message(const Tripod__V1__Claims *message, struct buf *out)
+{
+	out->len += tripod__v1__claims__pack(
+		message, buf_reserve(out, tripod__v1__claims__get_packed_size(message)));
+}
+
+static bool read_address(ProtobufCBinaryData raw, struct ip *ret)
+{
+	return ip_from_bytes(BYTES(raw.data, raw.len), ret);
+}
+
+static void answer_missing(const Tripod__V1__Claims *question, const struct claims_reader *reader,
+			   struct buf *out)
+{
+	Tripod__V1__Claims answer = TRIPOD__V1__CLAIMS__INIT;
+	ProtobufCBinaryData relayed[ELECTION_QUESTIONS_MAX];
+	struct ip ip;
+
+	answer.relayed = relayed;
+	for (size_t i = 0; i < min(question->n_missing, ARRAY_SIZE(relayed)); i++)
+		if (read_address(question->missing[i], &ip) &&
+		    reader->on_missing(reader->data, &ip))
+			relayed[answer.n_relayed++] = question->missing[i];
+	if (answer.n_relayed > 0)
+		pack_message(&answer, out);
+}
+
+void claims_parse(const struct ip *from, struct bytes datagram, const struct claims_reader *reader,
+		  struct buf *answer)
+{
+	Tripod__V1__Claims *message = tripod__v1__claims__unpack(NULL, datagram.len, datagram.data);
+	struct ip ip;
+
+	if (message == NULL)
+		return;
+	for (size_t i = 0; i < message->n_claim; i++) {
+		const Tripod__V1__Claim *c = message->claim[i];
+		struct election_claim claim = {
+			.term = c->term,
+			.released = c->released != 0,
+			.trouble = (enum trouble)min(c->trouble, (uint32_t)TROUBLE_ISOLATED),
+			.patience_ms = c->patience_ms,
+		};
+
+		if (read_address(c->address, &claim.ip))
+			reader->on_claim(reader->data, from, &claim);
+	}
+	for (size_t i = 0; i < message->n_relayed; i++)
+		if (read_address(message->relayed[i], &ip))
+			reader->on_relayed(reader->data, &ip);
+	answer_missing(message, reader, answer);
+	tripod__v1__claims__free_unpacked(message, NULL);
+}
+
+static int received_ttl(const struct claim_protocol *p, struct msghdr *m)
+{
+	for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c != NULL; c = CMSG_NXTHDR(m, c)) {
+		int ttl;
+
+		if (c->cmsg_level != p->level || c->cmsg_type != p->received_ttl)
+			continue;
+		memcpy(&ttl, CMSG_DATA(c), sizeof(ttl));
+		return ttl;
+	}
+	return 0;
+}
+
+bool claims_receive(const struct claims_socket *s, const struct claims_reader *reader)
+{
+	uint8_t datagram[DATAGRAM_BYTES];
+	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))];
+	struct sockaddr_storage from = { 0 };
+	struct iovec part = { .iov_base = datagram, .iov_len = sizeof(datagram) };
+	struct msghdr m = { .msg_name = &from,
+			    .msg_namelen = sizeof(from),
+			    .msg_iov = &part,
+			    .msg_iovlen = 1,
+			    .msg_control = control,
+			    .msg_controllen = sizeof(control) };
+	ssize_t n = recvmsg(s->fd, &m, 0);
+	scoped_buf answer = { 0 };
+	struct ip sender;
+
+	if (n < 0)
+		return false;
+	/* Broadcasts are also delivered to their sender. */
+	if (ip_from_socket((const struct sockaddr *)&from, &sender) &&
+	    received_ttl(get_protocol(&s->node), &m) == LINK_TTL && ip_cmp(&sender, &s->node) != 0)
+		claims_parse(&sender, BYTES(datagram, (size_t)n), reader, &answer);
+	if (answer.len > 0)
+		send_datagram(s, &sender, buf_bytes(&answer));
+	return true;
+}
+
+static void send_questions(const struct claims_socket *s, const struct election_effects *effects)
+{
+	Tripod__V1__Claims message = TRIPOD__V1__CLAIMS__INIT;
+	ProtobufCBinaryData missing[ELECTION_QUESTIONS_MAX];
+	scoped_buf out = { 0 };
+
+	ASSERT(effects->missing.count <= ARRAY_SIZE(missing));
+	message.missing = missing;
+	for (struct ip *ip = effects->missing.items; message.n_missing < effects->missing.count;
+	     ip++)
+		missing[message.n_missing++] = (ProtobufCBinaryData){ ip->len, ip->bytes };
+	pack_message(&message, &out);
+	for (size_t i = 0; i < effects->asked.count; i++)
+		send_datagram(s, &effects->asked.items[i], buf_bytes(&out));
+}
+
 void claims_send(const struct claims_socket *s, const struct election_effects *effects)
 {
+	if (effects->missing.count > 0)
+		send_questions(s, effects);
 	for (size_t first = 0; first < effects->claim_count; first += DATAGRAM_CLAIMS) {
 		size_t n = min(effects->claim_count - first, (size_t)DATAGRAM_CLAIMS);
 		Tripod__V1__Claims message = TRIPOD__V1__CLAIMS__INIT;
@@ -152,12 +212,13 @@ void claims_send(const struct claims_socket *s, const struct election_effects *e
 			claims[i].address.len = claim->ip.len;
 			claims[i].term = claim->term;
 			claims[i].released = claim->released;
+			claims[i].trouble = claim->trouble;
+			claims[i].patience_ms = claim->patience_ms;
 			list[i] = &claims[i];
 		}
 		message.n_claim = n;
 		message.claim = list;
-		out.len = tripod__v1__claims__pack(
-			&message, buf_reserve(&out, tripod__v1__claims__get_packed_size(&message)));
-		send_datagram(s, buf_bytes(&out));
+		pack_message(&message, &out);
+		send_datagram(s, &get_protocol(&s->node)->all, buf_bytes(&out));
 	}
 }

@@ -14,13 +14,20 @@ struct claims_socket {
 };
 /* The only function here that runs in the agent. */
 struct err *claims_open(const char *device, const struct ip *node, int *ret_fd) MUST_CHECK;
-/* What cannot be sent is dropped. */
+/* Sends the claims and the questions about missing ones. What cannot be sent is dropped. */
 void claims_send(const struct claims_socket *s, const struct election_effects *effects);
 
-typedef void claim_fn(void *data, const struct ip *from, const struct election_claim *claim);
-/* Reads a datagram, and parses it if it comes from another node of the link. False: there was none. */
-bool claims_receive(const struct claims_socket *s, claim_fn *on_claim, void *data);
-/* Passes on each valid claim. */
-void claims_parse(const struct ip *from, struct bytes datagram, claim_fn *on_claim, void *data);
+struct claims_reader {
+	void (*on_claim)(void *data, const struct ip *from, const struct election_claim *claim);
+	/* Returns whether to vouch for the address. */
+	bool (*on_missing)(void *data, const struct ip *address);
+	void (*on_relayed)(void *data, const struct ip *address);
+	void *data;
+};
+/* Reads a datagram, and answers it, if it comes from another node of the link. False: there was none. */
+bool claims_receive(const struct claims_socket *s, const struct claims_reader *reader);
+/* Passes on each valid part. Appends the datagram to send back, if there is one. */
+void claims_parse(const struct ip *from, struct bytes datagram, const struct claims_reader *reader,
+		  struct buf *answer);
 
 #endif

@@ -248,9 +248,12 @@ static void describe_addresses(struct fields *f, struct edge_message *m)
 		size_t rank = address->rank;
 
 		describe_ip(f, &address->ip);
-		fields_count(f, &rank, ELECTION_LAST_RESORT);
+		fields_count(f, &rank, ELECTION_PREFERRED);
 		address->rank = (enum election_rank)rank;
 	}
+	describe_ip(f, &m->addresses.neighbours.router);
+	for (size_t i = 0; i < LINK_NODES_MAX; i++)
+		describe_ip(f, &m->addresses.neighbours.nodes[i]);
 }
 
 static void describe_interface(struct fields *f, struct edge_message *m)

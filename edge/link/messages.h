@@ -88,7 +88,6 @@ enum edge_type {
 	EDGE_ANNOUNCE_NDP,       /* With a packet socket. */
 	EDGE_ANNOUNCE_CHANGE,    /* Up: claim; the node has taken or lost an address. */
 	EDGE_ANNOUNCE_NO_LINK,   /* Up: the interface went down, and the sockets are closed. */
-	EDGE_ANNOUNCE_OFFER,     /* Nodes that have an agent may take the addresses. */
 
 	EDGE_NO_AGENT,        /* The sender is a standby, and answers no questions. */
 	EDGE_HEALTH_FALLBACK, /* answer, for the time without an agent. Its id is the port. */
@@ -246,6 +245,7 @@ struct edge_message {
 			struct ip node;
 			struct election_address *items; /* Sorted; only `ip` and `rank`. */
 			size_t count;
+			struct link_neighbours neighbours;
 		} addresses;
 		struct {
 			int index;

@@ -274,19 +274,35 @@ static void on_claim(void *election, const struct ip *from, const struct electio
 	election_receive(election, from, claim, minute_ms);
 }
 
-/* Whatever a neighbour has claimed, its address is taken over when it falls silent. */
+static bool on_missing(void *election, const struct ip *address)
+{
+	return election_vouches_for(election, address, minute_ms);
+}
+
+static void on_relayed(void *election, const struct ip *address)
+{
+	election_receive_relayed(election, address, minute_ms);
+}
+
+/* Whatever a neighbour has said, its address is taken over when it falls silent. */
 static void read_claims(struct arena *a, struct bytes in)
 {
 	const struct ip node = { 4, { 192, 0, 2, 1 } }, other = { 4, { 192, 0, 2, 2 } };
 	const struct election_address address = { { 4, { 192, 0, 2, 3 } }, ELECTION_PREFERRED };
 	struct election_effects out = { 0 };
 	struct election e;
+	const struct claims_reader reader = { on_claim, on_missing, on_relayed, &e };
+	scoped_buf answer = { 0 };
 
 	election_init(&e, &node);
 	election_set(&e, &address, 1, 0, &out);
-	election_step(&e, minute_ms, &out);
-	claims_parse(&other, in, on_claim, &e);
-	election_step(&e, 2 * minute_ms, &out);
+	election_resume(&e, &(struct election_claim){ address.ip, 1 }, 0);
+	claims_parse(&other, in, &reader, &answer);
+	ASSERT(answer.len <= in.len);
+	for (uint64_t ms = minute_ms; ms < minute_ms + 2000; ms += 20) {
+		election_effects_clear(&out);
+		election_step(&e, ms, &out);
+	}
 	ASSERT(election_holds(&e, &address.ip));
 	election_effects_deinit(&out);
 	election_deinit(&e);

@@ -38,6 +38,7 @@ struct announce {
 	struct edge_part part;
 	struct row *rows; /* Sorted by address. */
 	size_t count;
+	struct link_neighbours neighbours;
 	enum { SOCKETS_NONE, SOCKETS_WITHOUT_NDP, SOCKETS_ALL } sockets; /* That the process has. */
 	struct arp arp; /* Closed; it names the interface of those. */
 	char *path;     /* Of the file. */
@@ -153,7 +154,8 @@ static void send_addresses(const struct announce *a)
 {
 	scoped_free struct election_address *list = mem_alloc((a->count + 1) * sizeof(*list));
 	const struct edge_message m = { .type = EDGE_ANNOUNCE_ADDRESSES,
-					.addresses = { a->config.node, list, a->count } };
+					.addresses = { a->config.node, list, a->count,
+						       a->neighbours } };
 
 	for (size_t i = 0; i < a->count; i++)
 		list[i] = (struct election_address){ .ip = a->rows[i].claim.ip,
@@ -291,6 +293,7 @@ static void describe_state(struct fields *f, struct announce *a)
 {
 	fields_raw(f, a->device, sizeof(a->device));
 	FIELDS_NUMBER(f, &a->config.node);
+	FIELDS_NUMBER(f, &a->neighbours);
 	FIELDS_NUMBER(f, &a->count);
 	if (f->out == NULL)
 		a->rows = mem_zalloc(a->count * sizeof(*a->rows));
@@ -318,19 +321,18 @@ struct err *announce_serve_saved(const struct standby_input *input, struct annou
 	return fields_end(&f);
 }
 
-void announce_offer(struct announce *a)
+void announce_set(struct announce *a, const struct election_address *list, size_t count,
+		  const struct link_neighbours *neighbours)
 {
-	edge_process_send(a->edge, &(struct edge_message){ .type = EDGE_ANNOUNCE_OFFER });
-}
-
-void announce_set(struct announce *a, const struct election_address *list, size_t count)
-{
+	const bool has_new_neighbours =
+		count > 0 && memcmp(&a->neighbours, neighbours, sizeof(*neighbours)) != 0;
 	scoped_buf state = { 0 };
 
 	if (count == 0)
 		standby_clear(a->config.standby);
-	if (!replace_rows(a, list, count))
+	if (!replace_rows(a, list, count) && !has_new_neighbours)
 		return;
+	a->neighbours = *neighbours;
 	if (standby_is_serving(a->config.standby))
 		read_held(a);
 	schedule_write(a);

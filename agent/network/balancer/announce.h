@@ -30,12 +30,11 @@ struct announce_config {
 /* The process runs only while there is an address. */
 struct announce *announce_new(const struct announce_config *config);
 /* Replaces the addresses; `list` is sorted and copied. */
-void announce_set(struct announce *a, const struct election_address *list, size_t count);
+void announce_set(struct announce *a, const struct election_address *list, size_t count,
+		  const struct link_neighbours *neighbours);
 /* In the standby: announces what the agent has saved. */
 struct err *announce_serve_saved(const struct standby_input *input,
 				 struct announce **ret) MUST_CHECK;
-/* Lets nodes that have an agent take the addresses. The others stay. */
-void announce_offer(struct announce *a);
 /* Releases nothing, since the next process resumes the addresses. */
 void announce_close(struct announce *a, void (*closed)(void *data), void *data);
 

@@ -107,5 +107,28 @@ size_t balancer_addresses(const struct services *s, const struct balancer_node *
 	for (size_t i = 0; i < count; i++)
 		if (unique == 0 || ip_cmp(&(*ret)[unique - 1].ip, &(*ret)[i].ip) != 0)
 			(*ret)[unique++] = (*ret)[i];
+	for (size_t i = 0; i < unique && node->lacks_master; i++)
+		if ((*ret)[i].rank != ELECTION_NOT)
+			(*ret)[i].rank = ELECTION_LAST_RESORT;
 	return unique;
+}
+
+/* In the order of addresses, which begins after `own` and wraps around. */
+static bool comes_before(const struct ip *x, const struct ip *y, const struct ip *own)
+{
+	const bool x_wraps = ip_cmp(x, own) < 0, y_wraps = ip_cmp(y, own) < 0;
+
+	return x_wraps != y_wraps ? y_wraps : ip_cmp(x, y) < 0;
+}
+
+void balancer_offer_neighbour(struct link_neighbours *n, const struct ip *own, struct ip other)
+{
+	for (size_t i = 0; i < LINK_NODES_MAX && other.len != 0 && !ip_eq(&other, own); i++) {
+		const struct ip earlier = n->nodes[i];
+
+		if (earlier.len == 0 || comes_before(&other, &earlier, own)) {
+			n->nodes[i] = other;
+			other = earlier;
+		}
+	}
 }

@@ -10,6 +10,7 @@
 
 #include "agent/network/balancer/announce.h"
 #include "agent/network/balancer/balancer_addresses.h"
+#include "agent/network/uplink.h"
 #include "api/client/events.h"
 #include "base/closing.h"
 #include "base/log.h"
@@ -43,16 +44,34 @@ static void report_addresses(const struct balancers *b, struct arena *a,
 		b->config.on_addresses(b->config.data, served, n);
 }
 
+static struct link_neighbours find_neighbours(const struct balancers *b)
+{
+	const struct balancers_config *c = &b->config;
+	struct link_neighbours n = { uplink_find_router(c->device, ip_is_v6(&c->node)) };
+
+	MAP_FOR(const struct node_row, row, &c->nodes->rows) {
+		struct ip ip = { 0 };
+
+		if (ip_parse(BYTES_STR(row->addresses[ip_is_v6(&c->node)]), &ip) &&
+		    cidr_has(&c->link, &ip))
+			balancer_offer_neighbour(&n, &c->node, ip);
+	}
+	return n;
+}
+
 static void update_addresses(struct balancers *b)
 {
+	struct link_neighbours neighbours = { 0 };
 	struct election_address *list;
 	scoped_arena a = { 0 };
 	size_t count;
 
 	b->node.excluded = b->excluded || !rules_healthy(b->config.rules);
 	count = balancer_addresses(b->config.services, &b->node, &a, &list);
+	if (count > 0)
+		neighbours = find_neighbours(b);
 	if (count == 0 || rules_were_tried(b->config.rules) || !standby_is_serving(b->standby))
-		announce_set(b->announce, list, count);
+		announce_set(b->announce, list, count, &neighbours);
 	/* Before the first transaction the rules of the previous run work, and routers keep their routes. */
 	if (count == 0 || rules_synced_ms(b->config.rules) != 0)
 		report_addresses(b, &a, list, count);
@@ -83,6 +102,12 @@ void balancers_set_node(struct balancers *b, bool excluded, const struct cidr *r
 	b->node.reserved_count = count;
 	b->excluded = excluded;
 	b->node_known = true;
+	balancers_update(b);
+}
+
+void balancers_set_connected(struct balancers *b, bool has_master)
+{
+	b->node.lacks_master = !has_master;
 	balancers_update(b);
 }
 

@@ -19,7 +19,9 @@ struct balancers_config {
 	const struct config_agent *keys;
 	const char *dir;
 	const char *device; /* The interface on which addresses are announced, */
-	struct ip node;     /* and this node's address on it. */
+	struct ip node;     /* this node's address on it, */
+	struct cidr link;   /* and the network of that. */
+	const struct node_rows *nodes;
 	const struct services *services;
 	const struct rules *rules;
 	struct setup *setup;
@@ -34,6 +36,8 @@ void balancers_update(struct balancers *b);
  * announced; borrowed until the next call. Nothing is announced before the first call. */
 void balancers_set_node(struct balancers *b, bool excluded, const struct cidr *reserved,
 			size_t count);
+/* A node without a master does not learn of new endpoints, so others take its addresses. */
+void balancers_set_connected(struct balancers *b, bool has_master);
 /* Other nodes take the addresses over at once. */
 void balancers_close(struct balancers *b, void (*closed)(void *data), void *data);
 

@@ -1,31 +1,53 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * edge/announce/election.c and balancer_addresses.c: three nodes on a simulated link, in virtual
- * time of one millisecond a step.
- */
-#include "agent/network/balancer/balancer_addresses.h"
+/* edge/announce/election.c and link_check.c: nodes and a router on a simulated link, in virtual time. */
+#include "edge/announce/election.h"
+
+#include <stdio.h>
+
+#include "base/array.h"
+#include "base/rand.h"
 #include "tests/lib/test.h"
-#include "tests/unit/agent/proxy_world.h"
 
 #define NODES     3
+#define ROUTER    NODES
+#define MACHINES  (NODES + 1)
 #define ADDRESSES 8
+#define SLOTS     1024 /* Of frames under way, one for each millisecond. */
+#define GOAL_MS   450
 
-struct node {
+struct frame {
+	enum { CLAIM, PROBE, ANSWER, MISSING, RELAYED } type;
+	size_t from, to;
+	struct election_claim claim;
+};
+
+struct frames {
+	struct frame *items;
+	size_t count, cap;
+};
+
+struct machine {
 	struct election election;
 	struct election_effects effects;
-	bool down;    /* Neither sends nor receives. */
-	bool stopped; /* Its time does not pass either. */
-	uint64_t claim_ms;
+	struct frames unread;
+	bool is_deaf, is_mute;
+	bool is_cut_from[MACHINES];
+	unsigned loss_percent, delay_ms; /* Of its link, in each direction. */
+	uint64_t paused_until_ms;        /* Its process. The kernel runs. */
 	unsigned announcements[ADDRESSES];
 };
 
 struct link {
-	struct node nodes[NODES];
+	struct machine machines[MACHINES];
+	struct frames slots[SLOTS];
+	struct rng rng;
 	uint64_t now_ms;
-	unsigned both_ms, nobody_ms; /* Time in which address 0 had several holders, or none. */
+	/* In the last run_link: time in which address 0 had several holders or none, changes of any
+	 * holder, and probes. */
+	unsigned both_ms, nobody_ms, changes, probes;
 };
 
-static struct ip node_ip(size_t i)
+static struct ip machine_ip(size_t i)
 {
 	return (struct ip){ .len = 4, .bytes = { 10, 0, 0, (uint8_t)(i + 1) } };
 }
@@ -37,92 +59,187 @@ static struct ip balanced_ip(size_t i)
 
 static void set_rank(struct link *l, size_t node, enum election_rank rank)
 {
+	struct machine *m = &l->machines[node];
 	struct election_address list[ADDRESSES] = { 0 };
 
 	for (size_t i = 0; i < ADDRESSES; i++) {
 		list[i].ip = balanced_ip(i);
 		list[i].rank = rank;
 	}
-	election_set(&l->nodes[node].election, list, ADDRESSES, l->now_ms, &l->nodes[node].effects);
+	election_set(&m->election, list, ADDRESSES, l->now_ms, &m->effects);
+	m->effects.next_ms = 0;
 }
 
-static void link_init(struct link *l)
+static void start_process(struct link *l, size_t node, bool has_router)
 {
-	*l = (struct link){ .now_ms = 1000 };
-	for (size_t i = 0; i < NODES; i++) {
-		struct ip ip = node_ip(i);
+	struct election *e = &l->machines[node].election;
+	const struct ip ip = machine_ip(node);
 
-		election_init(&l->nodes[i].election, &ip);
-		set_rank(l, i, ELECTION_PREFERRED);
+	election_init(e, &ip);
+	for (size_t i = 1; i < NODES; i++)
+		e->link.neighbours.nodes[i - 1] = machine_ip((node + i) % NODES);
+	if (has_router)
+		e->link.neighbours.router = machine_ip(ROUTER);
+	set_rank(l, node, ELECTION_PREFERRED);
+}
+
+static struct link *link_new(bool has_router)
+{
+	struct link *l = NEW(struct link);
+
+	l->now_ms = 1000;
+	rng_seed(&l->rng, test_seed());
+	for (size_t i = 0; i < NODES; i++)
+		start_process(l, i, has_router);
+	return l;
+}
+
+static void link_free(struct link *l)
+{
+	for (size_t i = 0; i < MACHINES; i++) {
+		election_deinit(&l->machines[i].election);
+		election_effects_deinit(&l->machines[i].effects);
+		free(l->machines[i].unread.items);
 	}
+	for (size_t i = 0; i < SLOTS; i++)
+		free(l->slots[i].items);
+	free(l);
 }
 
-static void link_deinit(struct link *l)
+static void add_frame(struct frames *list, struct frame frame)
 {
-	for (size_t i = 0; i < NODES; i++) {
-		election_deinit(&l->nodes[i].election);
-		election_effects_deinit(&l->nodes[i].effects);
+	ARRAY_GROW(list->items, list->count, list->cap);
+	list->items[list->count++] = frame;
+}
+
+static bool leaves(struct link *l, size_t from)
+{
+	return !l->machines[from].is_mute &&
+	       rng_range(&l->rng, 0, 99) >= l->machines[from].loss_percent;
+}
+
+static bool arrives(struct link *l, size_t from, size_t to)
+{
+	const struct machine *m = &l->machines[to];
+
+	return to != from && !m->is_deaf && !m->is_cut_from[from] &&
+	       !l->machines[from].is_cut_from[to] && rng_range(&l->rng, 0, 99) >= m->loss_percent;
+}
+
+static void queue_frame(struct link *l, struct frame f)
+{
+	const uint64_t at_ms =
+		l->now_ms + 1 + l->machines[f.from].delay_ms + l->machines[f.to].delay_ms;
+
+	add_frame(&l->slots[at_ms % SLOTS], f);
+}
+
+static void send_frame(struct link *l, struct frame f)
+{
+	if (leaves(l, f.from) && arrives(l, f.from, f.to))
+		queue_frame(l, f);
+}
+
+/* All claims of a turn share a datagram, and so do all questions. */
+static void send_effects(struct link *l, size_t from)
+{
+	struct machine *m = &l->machines[from];
+	const struct election_effects *out = &m->effects;
+	const bool claims_leave = out->claim_count > 0 && leaves(l, from);
+
+	for (size_t to = 0; to < NODES; to++) {
+		const bool arrive = claims_leave && arrives(l, from, to);
+
+		for (size_t i = 0; i < out->claim_count && arrive; i++)
+			queue_frame(l, (struct frame){ CLAIM, from, to, out->claims[i] });
 	}
+	for (size_t i = 0; i < out->asked.count; i++) {
+		const size_t to = out->asked.items[i].bytes[3] - 1u;
+		const bool arrive = leaves(l, from) && arrives(l, from, to);
+
+		for (size_t j = 0; j < out->missing.count && arrive; j++)
+			queue_frame(l,
+				    (struct frame){ MISSING, from, to, { out->missing.items[j] } });
+	}
+	for (size_t i = 0; i < out->probed.count; i++)
+		send_frame(l, (struct frame){ PROBE, from, out->probed.items[i].bytes[3] - 1u });
+	for (size_t i = 0; i < out->announce.count; i++)
+		m->announcements[out->announce.items[i].bytes[3]]++;
+	l->changes += (unsigned)out->change_count;
+	l->probes += (unsigned)out->probed.count;
+	election_effects_clear(&m->effects);
 }
 
-static void deliver_claims(struct link *l, size_t sender)
+static void read_frame(struct link *l, const struct frame *f)
 {
-	const struct election_effects *effects = &l->nodes[sender].effects;
-	struct ip from = node_ip(sender);
+	struct election *e = &l->machines[f->to].election;
+	const struct ip from = machine_ip(f->from);
 
-	for (size_t i = 0; i < NODES && !l->nodes[sender].down; i++)
-		for (size_t j = 0; j < effects->claim_count && i != sender; j++)
-			if (!l->nodes[i].down && !l->nodes[i].stopped)
-				election_receive(&l->nodes[i].election, &from, &effects->claims[j],
-						 l->now_ms);
+	if (f->type == CLAIM)
+		election_receive(e, &from, &f->claim, l->now_ms);
+	else if (f->type == ANSWER)
+		election_add_answer(e, &from, l->now_ms);
+	else if (f->type == RELAYED)
+		election_receive_relayed(e, &f->claim.ip, l->now_ms);
+	else if (election_vouches_for(e, &f->claim.ip, l->now_ms))
+		send_frame(l, (struct frame){ RELAYED, f->to, f->from, f->claim });
 }
 
-static void step_node(struct link *l, size_t i)
+/* As in the announcer, a step happens only after input or at next_ms. */
+static void run_process(struct link *l, size_t node)
 {
-	struct node *n = &l->nodes[i];
+	struct machine *m = &l->machines[node];
 
-	if (n->stopped)
+	if (l->now_ms < m->paused_until_ms ||
+	    (m->unread.count == 0 && l->now_ms < m->effects.next_ms))
 		return;
-	election_step(&n->election, l->now_ms, &n->effects);
-	if (l->now_ms >= n->claim_ms) {
-		election_claims(&n->election, &n->effects);
-		n->claim_ms = l->now_ms + ELECTION_CLAIM_MS;
-	}
-	for (size_t j = 0; j < n->effects.announce_count; j++)
-		n->announcements[n->effects.announce[j].bytes[3]]++;
-	deliver_claims(l, i);
-	n->effects.claim_count = n->effects.announce_count = 0;
+	for (size_t i = 0; i < m->unread.count; i++)
+		read_frame(l, &m->unread.items[i]);
+	m->unread.count = 0;
+	election_step(&m->election, l->now_ms, &m->effects);
+	send_effects(l, node);
 }
 
-/* Holders of an address among the nodes that are up. */
+static bool serves(const struct link *l, size_t node, size_t address)
+{
+	const struct machine *m = &l->machines[node];
+	const struct ip ip = balanced_ip(address);
+
+	return !m->is_deaf && !m->is_mute && election_holds(&m->election, &ip);
+}
+
 static unsigned count_holders(const struct link *l, size_t address)
 {
-	struct ip ip = balanced_ip(address);
 	unsigned n = 0;
 
 	for (size_t i = 0; i < NODES; i++)
-		n += !l->nodes[i].down && !l->nodes[i].stopped &&
-		     election_holds(&l->nodes[i].election, &ip);
+		n += serves(l, i, address);
 	return n;
 }
 
-static size_t find_holder(const struct link *l, size_t address)
+static size_t find_holder(const struct link *l)
 {
-	struct ip ip = balanced_ip(address);
-
 	for (size_t i = 0; i < NODES; i++)
-		if (!l->nodes[i].down && election_holds(&l->nodes[i].election, &ip))
+		if (serves(l, i, 0))
 			return i;
 	return NODES;
 }
 
 static void run_link(struct link *l, unsigned ms)
 {
-	l->both_ms = l->nobody_ms = 0;
+	l->both_ms = l->nobody_ms = l->changes = l->probes = 0;
 	for (unsigned t = 0; t < ms; t++) {
-		l->now_ms++;
+		struct frames *due = &l->slots[++l->now_ms % SLOTS];
+
+		for (const struct frame *f = due->items; f < due->items + due->count; f++) {
+			if (f->type == PROBE)
+				send_frame(l, (struct frame){ ANSWER, f->to, f->from });
+			else
+				add_frame(&l->machines[f->to].unread, *f);
+		}
+		due->count = 0;
 		for (size_t i = 0; i < NODES; i++)
-			step_node(l, i);
+			run_process(l, i);
 		l->both_ms += count_holders(l, 0) > 1;
 		l->nobody_ms += count_holders(l, 0) == 0;
 	}
@@ -134,84 +251,230 @@ static void check_one_holder(const struct link *l)
 		CHECK_INT(count_holders(l, i), 1);
 }
 
-static void offer_addresses(struct link *l, size_t node)
+/* Runs until all ranks count, and to a random moment between two claims. Returns the holder of address 0. */
+static size_t settle_link(struct link *l)
 {
-	election_offer(&l->nodes[node].election, &l->nodes[node].effects);
-	l->nodes[node].claim_ms = l->now_ms + ELECTION_OFFER_MS;
-	run_link(l, 2000);
-	CHECK_INT(l->nobody_ms + l->both_ms, 0);
+	run_link(l, ELECTION_OUTDATED_MS + (unsigned)rng_range(&l->rng, 1000, 2000));
+	check_one_holder(l);
+	ASSERT(find_holder(l) < NODES);
+	return find_holder(l);
 }
 
-TEST(election, an_offered_address_moves_only_to_a_node_with_an_agent)
+static void set_power(struct machine *m, bool is_on)
 {
-	struct link l;
-	size_t holder;
-
-	link_init(&l);
-	run_link(&l, 2000);
-	holder = find_holder(&l, 0);
-	ASSERT(holder < NODES);
-	for (size_t i = 0; i < NODES; i++)
-		set_rank(&l, i, ELECTION_LAST_RESORT);
-	offer_addresses(&l, holder);
-	CHECK_INT(find_holder(&l, 0), holder);
-	set_rank(&l, (holder + 1) % NODES, ELECTION_POSSIBLE);
-	offer_addresses(&l, holder);
-	CHECK_INT(find_holder(&l, 0), (holder + 1) % NODES);
-	link_deinit(&l);
+	m->is_deaf = m->is_mute = !is_on;
 }
 
 TEST(election, each_address_has_one_holder_and_nodes_share_them)
 {
-	struct link l;
+	struct link *l = link_new(true);
 	unsigned of_node[NODES] = { 0 };
 
-	link_init(&l);
-	run_link(&l, 1000);
-	check_one_holder(&l);
-	CHECK_INT(l.both_ms, 0);
-	CHECK(l.nobody_ms < ELECTION_LISTEN_MS + 150);
-	for (size_t i = 0; i < ADDRESSES; i++) {
-		of_node[find_holder(&l, i)]++;
-		CHECK_INT(l.nodes[find_holder(&l, i)].announcements[i], 3);
+	run_link(l, 1000);
+	check_one_holder(l);
+	CHECK(l->nobody_ms < ELECTION_LISTEN_MS + 150);
+	for (size_t i = 0; i < NODES * ADDRESSES; i++) {
+		if (!serves(l, i % NODES, i / NODES))
+			continue;
+		of_node[i % NODES]++;
+		CHECK(l->machines[i % NODES].announcements[i / NODES] >= 3);
 	}
 	for (size_t i = 0; i < NODES; i++)
 		CHECK(of_node[i] < ADDRESSES);
-	link_deinit(&l);
+	link_free(l);
+}
+
+TEST(election, a_healthy_holder_asks_once_a_second)
+{
+	struct link *l = link_new(true);
+
+	settle_link(l);
+	run_link(l, 60000);
+	CHECK(l->probes <= 60 * NODES);
+	CHECK_INT(l->changes, 0);
+	link_free(l);
+}
+
+TEST(election, a_dead_holder_is_replaced_in_time_with_any_rank)
+{
+	for (unsigned round = 0; round < 60; round++) {
+		struct link *l = link_new(round % 2 == 0);
+		size_t first;
+
+		run_link(l, 1000 + 7 * round);
+		for (size_t i = 0; i < NODES; i++)
+			set_rank(l, i, ELECTION_LAST_RESORT + round % 3);
+		first = find_holder(l);
+		set_power(&l->machines[first], false);
+		run_link(l, 1000);
+		check_one_holder(l);
+		CHECK(l->nobody_ms <= GOAL_MS - 30);
+		/* It was only disconnected: the last takeover counts, and the address does not move again. */
+		run_link(l, 100 * round);
+		set_power(&l->machines[first], true);
+		run_link(l, 20000);
+		check_one_holder(l);
+		CHECK(find_holder(l) != first);
+		CHECK(l->both_ms <= ELECTION_CLAIM_MS + 5);
+		link_free(l);
+	}
+}
+
+TEST(election, the_last_node_takes_all_addresses)
+{
+	for (int has_router = 0; has_router < 2; has_router++) {
+		struct link *l = link_new(has_router);
+		const size_t last = (settle_link(l) + 1) % NODES;
+
+		for (size_t i = 0; i < NODES; i++)
+			set_power(&l->machines[i], i == last);
+		run_link(l, 1000);
+		check_one_holder(l);
+		CHECK(l->nobody_ms <= (has_router ? GOAL_MS : 750));
+		link_free(l);
+	}
+}
+
+enum fault { DEAF, MUTE, LOSSY, SLOW, WITHOUT_ROUTER, WITHOUT_MASTER, FAULTS };
+
+/* Runs the link meanwhile. */
+static void suffer(struct link *l, size_t node, enum fault fault, unsigned seconds)
+{
+	struct machine *m = &l->machines[node];
+	unsigned changes = 0;
+
+	m->is_deaf = fault == DEAF;
+	m->is_mute = fault == MUTE;
+	m->loss_percent = fault == LOSSY ? 30 : 0;
+	m->is_cut_from[ROUTER] = fault == WITHOUT_ROUTER;
+	set_rank(l, node, fault == WITHOUT_MASTER ? ELECTION_LAST_RESORT : ELECTION_PREFERRED);
+	for (unsigned i = 0; i < seconds; i++) {
+		m->paused_until_ms = fault == SLOW ? l->now_ms + 980 : 0;
+		run_link(l, 1000);
+		changes += l->changes;
+	}
+	l->changes = changes;
+}
+
+TEST(election, a_sick_holder_loses_its_address_for_good)
+{
+	for (enum fault fault = 0; fault < FAULTS; fault++) {
+		struct link *l = link_new(true);
+		const size_t sick = settle_link(l);
+		size_t successor;
+
+		suffer(l, sick, fault, fault == LOSSY ? 60 : fault == WITHOUT_MASTER ? 16 : 9);
+		successor = find_holder(l);
+		printf("fault %d\n", fault);
+		CHECK(successor != sick && successor < NODES);
+		suffer(l, sick, FAULTS, 20);
+		check_one_holder(l);
+		CHECK_INT(find_holder(l), successor);
+		link_free(l);
+	}
+}
+
+TEST(election, a_healthy_holder_keeps_its_address_beside_a_sick_node)
+{
+	for (unsigned i = 0; i < 2 * FAULTS; i++) {
+		struct link *l = link_new(i < FAULTS);
+		const size_t holder = settle_link(l), sick = (holder + 1) % NODES;
+
+		printf("case %u\n", i);
+		for (int phase = 0; phase < 2; phase++) {
+			for (int second = 0; second < 30; second++) {
+				suffer(l, sick, phase == 0 ? i % FAULTS : FAULTS, 1);
+				CHECK(serves(l, holder, 0));
+			}
+		}
+		check_one_holder(l);
+		link_free(l);
+	}
+}
+
+TEST(election, a_node_that_misses_only_the_holder_learns_of_it_from_others)
+{
+	struct link *l = link_new(true);
+	const size_t holder = settle_link(l);
+
+	l->machines[holder].is_cut_from[(holder + 1) % NODES] = true;
+	run_link(l, 60000);
+	CHECK_INT(l->changes, 0);
+	link_free(l);
+}
+
+TEST(election, trouble_that_all_share_moves_nothing)
+{
+	struct link *l = link_new(true);
+
+	settle_link(l);
+	set_power(&l->machines[ROUTER], false);
+	run_link(l, 30000);
+	CHECK_INT(l->changes, 0);
+	set_power(&l->machines[ROUTER], true);
+	run_link(l, 30000);
+	CHECK_INT(l->changes, 0);
+	for (size_t i = 0; i < NODES; i++)
+		set_rank(l, i, ELECTION_LAST_RESORT);
+	run_link(l, 30000);
+	CHECK_INT(l->changes, 0);
+	/* The masters return, and the nodes find them one after the other. */
+	for (size_t i = 0; i < NODES; i++) {
+		set_rank(l, i, ELECTION_PREFERRED);
+		run_link(l, i + 1 < NODES ? 4000 : 30000);
+		CHECK_INT(l->changes, 0);
+	}
+	link_free(l);
+}
+
+/* Each combination of loss, delay and pauses of the processes, at one node or at all. */
+TEST(election, a_poor_network_moves_nothing_in_an_hour)
+{
+	for (unsigned kinds = 1; kinds < 16; kinds++) {
+		struct link *l = link_new(true);
+		const size_t count = kinds & 8 ? NODES : 1;
+		unsigned changes = 0;
+
+		for (size_t i = 0; i < count; i++) {
+			l->machines[i].loss_percent = kinds & 1 ? 5 : 0;
+			l->machines[i].delay_ms = kinds & 2 ? 100 : 0;
+		}
+		settle_link(l);
+		for (int second = 0; second < (kinds == 15 ? 3600 : 120); second++) {
+			for (size_t i = 0; i < count && (kinds & 4); i++)
+				l->machines[i].paused_until_ms =
+					l->now_ms + rng_range(&l->rng, 0, 400);
+			run_link(l, (unsigned)rng_range(&l->rng, 900, 1100));
+			changes += l->changes;
+		}
+		printf("kinds %u\n", kinds);
+		CHECK_INT(changes, 0);
+		link_free(l);
+	}
 }
 
 /* Returns whether the holder of an address has it again after its process was absent for this time. */
 static bool keeps_address_after_crash(unsigned absent_ms)
 {
-	struct election_claim claim = { .ip = balanced_ip(0) };
-	struct link l;
-	struct node *n;
-	struct ip own;
-	size_t first;
+	struct link *l = link_new(true);
+	const size_t first = settle_link(l);
+	struct machine *m = &l->machines[first];
+	const struct election_claim claim = { balanced_ip(0), m->election.addresses[0].term };
 	bool keeps;
 
-	link_init(&l);
-	run_link(&l, 1000);
-	first = find_holder(&l, 0);
-	own = node_ip(first);
-	n = &l.nodes[first];
-	claim.term = n->election.addresses[0].term;
-	n->stopped = true;
-	run_link(&l, absent_ms);
-
-	election_deinit(&n->election);
-	election_init(&n->election, &own);
-	set_rank(&l, first, ELECTION_PREFERRED);
-	election_resume(&n->election, &claim);
-	election_rejoin(&n->election, l.now_ms);
-	n->stopped = false;
-	n->announcements[0] = 0;
-	run_link(&l, 2000);
-	check_one_holder(&l);
-	CHECK_INT(l.nobody_ms, 0);
-	keeps = find_holder(&l, 0) == first;
-	CHECK_INT(n->announcements[0], keeps ? 1 : 0);
-	link_deinit(&l);
+	m->paused_until_ms = l->now_ms + absent_ms;
+	run_link(l, absent_ms - 1);
+	election_deinit(&m->election);
+	m->unread.count = m->announcements[0] = 0;
+	start_process(l, first, true);
+	election_resume(&m->election, &claim, l->now_ms);
+	election_rejoin(&m->election, l->now_ms);
+	run_link(l, 2000);
+	check_one_holder(l);
+	CHECK_INT(l->nobody_ms, 0);
+	keeps = find_holder(l) == first;
+	CHECK_INT(m->announcements[0], keeps ? 1 : 0);
+	link_free(l);
 	return keeps;
 }
 
@@ -221,191 +484,39 @@ TEST(election, a_new_process_resumes_an_address_unless_another_node_has_taken_it
 	CHECK(!keeps_address_after_crash(5000));
 }
 
-TEST(election, a_dead_node_is_replaced_within_a_second)
-{
-	struct link l;
-	size_t first;
-
-	link_init(&l);
-	run_link(&l, 1000);
-	first = find_holder(&l, 0);
-	l.nodes[first].down = true;
-	run_link(&l, 1000);
-	check_one_holder(&l);
-	CHECK(l.nobody_ms <= ELECTION_DEAD_MS + 100);
-	CHECK_INT(l.both_ms, 0);
-	/* It was only disconnected: the last takeover counts, and the address does not move again. */
-	l.nodes[first].down = false;
-	run_link(&l, 1000);
-	check_one_holder(&l);
-	CHECK(find_holder(&l, 0) != first);
-	CHECK(l.both_ms <= ELECTION_CLAIM_MS);
-	link_deinit(&l);
-}
-
-TEST(election, a_node_that_was_suspended_releases_its_addresses)
-{
-	struct link l;
-	size_t first;
-
-	link_init(&l);
-	run_link(&l, 1000);
-	first = find_holder(&l, 0);
-	l.nodes[first].stopped = true;
-	run_link(&l, 5000);
-	l.nodes[first].stopped = false;
-	run_link(&l, 1000);
-	check_one_holder(&l);
-	CHECK(l.both_ms <= ELECTION_CLAIM_MS);
-	link_deinit(&l);
-}
-
 TEST(election, a_released_address_is_taken_at_once)
 {
-	struct link l;
-	size_t first;
+	struct link *l = link_new(true);
+	const size_t first = settle_link(l);
 
-	link_init(&l);
-	run_link(&l, 1000);
-	first = find_holder(&l, 0);
-	set_rank(&l, first, ELECTION_NOT);
-	run_link(&l, 1000);
-	check_one_holder(&l);
-	CHECK(find_holder(&l, 0) != first);
-	CHECK(l.nobody_ms <= 100);
-	link_deinit(&l);
+	set_rank(l, first, ELECTION_NOT);
+	run_link(l, 1000);
+	check_one_holder(l);
+	CHECK(find_holder(l) != first);
+	CHECK(l->nobody_ms <= 100);
+	link_free(l);
 }
 
 TEST(election, nodes_with_endpoints_are_preferred_but_do_not_take_an_address_away)
 {
-	struct link l;
+	struct link *l = link_new(true);
 
-	link_init(&l);
-	set_rank(&l, 0, ELECTION_POSSIBLE);
-	set_rank(&l, 1, ELECTION_POSSIBLE);
-	run_link(&l, 1000);
-	check_one_holder(&l);
-	CHECK_INT(find_holder(&l, 0), 2);
-	set_rank(&l, 0, ELECTION_PREFERRED);
-	set_rank(&l, 2, ELECTION_POSSIBLE);
-	run_link(&l, 1000);
-	CHECK_INT(find_holder(&l, 0), 2);
-	link_deinit(&l);
+	set_rank(l, 0, ELECTION_POSSIBLE);
+	set_rank(l, 1, ELECTION_POSSIBLE);
+	CHECK_INT(settle_link(l), 2);
+	set_rank(l, 0, ELECTION_PREFERRED);
+	set_rank(l, 2, ELECTION_POSSIBLE);
+	CHECK_INT(settle_link(l), 2);
+	link_free(l);
 }
 
 TEST(election, an_address_without_endpoints_has_no_holder)
 {
-	struct link l;
+	struct link *l = link_new(true);
 
-	link_init(&l);
 	for (size_t i = 0; i < NODES; i++)
-		set_rank(&l, i, ELECTION_NOT);
-	run_link(&l, 2000);
-	CHECK_INT(count_holders(&l, 0), 0);
-	link_deinit(&l);
-}
-
-#define SERVICE(name, ip, policy)                                                                  \
-	"{'metadata':{'name':'" name                                                               \
-	"','namespace':'n','finalizers':['tripod.io/load-balancer']},'spec':{'type':"              \
-	"'LoadBalancer','clusterIP':'10.96.0.9','clusterIPs':['10.96.0.9'],"                       \
-	"'externalTrafficPolicy':'" policy                                                         \
-	"','ports':[{'port':80}]},'status':{'loadBalancer':{'ingress':[{'ip':'" ip "'}]}}}"
-#define SLICE(service, node, ready)                                                                \
-	"{'metadata':{'name':'" service                                                            \
-	"','namespace':'n','labels':{'kubernetes.io/service-name':'" service                       \
-	"'}},'addressType':'IPv4','ports':[{'name':'','port':80}],'endpoints':[{'addresses':"      \
-	"['10.244.0.9'],'nodeName':'" node "','conditions':{'ready':" ready "}}]}"
-
-static void put_gateway_slice(struct proxy_world *w, const char *protocol, const char *node)
-{
-	proxy_world_put_slice(
-		w, arena_printf(&w->arena,
-				"{'metadata':{'name':'%s','namespace':'n','labels':{'kubernetes.io/"
-				"service-name':'g'}},'addressType':'IPv4','ports':[{'name':'%s','"
-				"protocol':'%s','port':80}],'endpoints':[{'addresses':['10.244.0.9'"
-				"],'nodeName':'%s'}]}",
-				protocol, protocol, protocol, node));
-}
-
-TEST(balancer_addresses, a_gateway_with_udp_keeps_tcp_on_the_nodes_of_its_proxy)
-{
-	static const struct {
-		const char *proxy_node, *udp_node;
-		enum election_rank want;
-		bool drops_tcp;
-	} cases[] = {
-		{ "this", "other", ELECTION_PREFERRED, false },
-		{ "other", "this", ELECTION_NOT, true },
-		{ NULL, "other", ELECTION_POSSIBLE, false },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct election_address *list;
-		struct proxy_world w;
-		const char *commands;
-
-		proxy_world_init(&w, "10.96.0.10");
-		w.services.node = "this";
-		proxy_world_put(&w,
-				"{'metadata':{'name':'g','namespace':'n','labels':{'tripod.io/"
-				"gateway':'true'},'finalizers':['tripod.io/"
-				"load-balancer']},'spec':{'type':'LoadBalancer','clusterIPs':['10."
-				"96.0.9'],'externalTrafficPolicy':'Cluster','ports':[{'name':'TCP',"
-				"'port':80,'nodePort':30080},{'name':'UDP','protocol':'UDP','port':"
-				"80}]},'status':{'loadBalancer':{'ingress':[{'ip':'10.0.1.1'}]}}}");
-		put_gateway_slice(&w, "UDP", cases[i].udp_node);
-		if (cases[i].proxy_node != NULL)
-			put_gateway_slice(&w, "TCP", cases[i].proxy_node);
-		CHECK_INT(balancer_addresses(&w.services, &(struct balancer_node){ 0 }, &w.arena,
-					     &list),
-			  1);
-		CHECK_INT(list[0].rank, cases[i].want);
-		commands = proxy_world_step(&w);
-		CHECK_INT(strstr(commands, "10.0.1.1 . tcp . 80 : drop") != NULL,
-			  cases[i].drops_tcp);
-		CHECK_INT(strstr(commands, "tcp . 30080 : drop") != NULL, cases[i].drops_tcp);
-		CHECK(strstr(commands, "udp . 80 : drop") == NULL);
-		proxy_world_deinit(&w);
-	}
-}
-
-TEST(balancer_addresses, ranks_of_this_node)
-{
-	static const struct {
-		const char *service, *slice;
-		enum election_rank want;
-	} cases[] = {
-		{ SERVICE("a", "10.0.1.1", "Cluster"), SLICE("a", "this", "true"),
-		  ELECTION_PREFERRED },
-		{ SERVICE("a", "10.0.1.1", "Cluster"), SLICE("a", "other", "true"),
-		  ELECTION_POSSIBLE },
-		{ SERVICE("a", "10.0.1.1", "Cluster"), SLICE("a", "this", "false"), ELECTION_NOT },
-		{ SERVICE("a", "10.0.1.1", "Local"), SLICE("a", "this", "true"),
-		  ELECTION_PREFERRED },
-		{ SERVICE("a", "10.0.1.1", "Local"), SLICE("a", "other", "true"), ELECTION_NOT },
-	};
-	struct cidr reserved;
-
-	CHECK(cidr_parse_network(BYTES_STR("10.0.1.0/24"), &reserved));
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct balancer_node node = { 0 };
-		struct election_address *list;
-		struct proxy_world w;
-
-		proxy_world_init(&w, "10.96.0.10");
-		w.services.node = "this";
-		proxy_world_put(&w, cases[i].service);
-		proxy_world_put_slice(&w, cases[i].slice);
-		CHECK_INT(balancer_addresses(&w.services, &node, &w.arena, &list), 1);
-		CHECK_INT(list[0].rank, cases[i].want);
-		node.excluded = true;
-		balancer_addresses(&w.services, &node, &w.arena, &list);
-		CHECK_INT(list[0].rank, ELECTION_NOT);
-		node.reserved = &reserved;
-		node.reserved_count = 1;
-		CHECK_INT(balancer_addresses(&w.services, &node, &w.arena, &list), 0);
-		proxy_world_step(&w);
-		proxy_world_deinit(&w);
-	}
+		set_rank(l, i, ELECTION_NOT);
+	run_link(l, 2000);
+	CHECK_INT(count_holders(l, 0), 0);
+	link_free(l);
 }
