@@ -7,10 +7,11 @@
  * for all hosts.
  *
  * Each backend has the endpoints themselves as servers. If a connection fails because the endpoint
- * has just been removed, HAProxy tries another one.
+ * has just been removed, HAProxy tries another one. It also repeats a request with a safe method (RFC 9110, 9.2.1)
+ * whose connection ends before the response begins, but not one that times out.
  *
- * Requests with unsafe methods (RFC 9110, 9.2.1) need the filter of once.lua. A filter slows down all requests
- * of its backend, so these requests go to a copy of the backend.
+ * Other requests go to a copy of the backend, which has the filter of once.lua and repeats only attempts to connect.
+ * So do those with a body or an upgrade, which HAProxy may be unable to repeat.
  *
  * A replaced process keeps its connections. It closes an idle one only after the next request, which a client
  * might be sending at that moment. It learns of no further endpoints, so it passes that request to the frontend
@@ -38,7 +39,8 @@
 #define POOL_HEADER  "Tripod-Pool"
 #define POOL_BACKEND "%[var(txn.pool),map_str(" INGRESS_POOLS_FILE ")]"
 #define USE_BACKEND                                                                                \
-	"\tuse_backend " POOL_BACKEND " if { method GET HEAD OPTIONS }\n"                          \
+	"\tuse_backend " POOL_BACKEND " if { method GET HEAD OPTIONS } "                           \
+	"!{ req.body_size gt 0 } !{ req.hdr(Upgrade) -m found }\n"                                 \
 	"\tuse_backend " POOL_BACKEND INGRESS_ONCE_SUFFIX "\n"                                     \
 	"\tdefault_backend " INGRESS_EMPTY_POOL "\n"
 
@@ -376,6 +378,14 @@ static void write_backend(const struct ingress_routes *routes,
 	}
 }
 
+/* A connection of HTTP/2 may carry responses that have begun beside requests that wait. */
+static void write_repeating(const struct ingress_pool *pool, struct buf *out)
+{
+	buf_add_str(out, "\tretry-on conn-failure empty-response\n");
+	if (!ingress_pool_speaks_h2(pool))
+		buf_add_str(out, "\t" INGRESS_REPEATABLE_MARK "\n");
+}
+
 static void write_backends(const struct ingress_routes *routes, const struct ingress_slots *slots,
 			   bool streams, struct buf *out)
 {
@@ -383,6 +393,8 @@ static void write_backends(const struct ingress_routes *routes, const struct ing
 		if (slots->backends[i].pool.stream != streams)
 			continue;
 		buf_printf(out, "backend b%zu\n", i);
+		if (!streams)
+			write_repeating(&slots->backends[i].pool, out);
 		write_backend(routes, &slots->backends[i], out);
 		if (streams)
 			continue;

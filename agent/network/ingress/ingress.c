@@ -28,6 +28,7 @@
 #include "agent/network/ingress/haproxy.h"
 #include "agent/network/ingress/headers.h"
 #include "agent/network/ingress/live/process.h"
+#include "agent/network/ingress/live/stranded.h"
 #include "agent/network/ingress/logins.h"
 #include "agent/network/ingress/refusals.h"
 #include "agent/network/ingress/reports.h"
@@ -51,6 +52,7 @@
 #define CLEANUP_MS    5000  /* Collects what expires within this time in one update. */
 #define TABLE_MS      30000 /* The wait for the table after the start. */
 #define INPUTS_MS     5000  /* Limits overlapping waits for Secrets, ConfigMaps and guards. */
+#define SWEEPS        20    /* After the avoided addresses have changed. */
 #define PART          "Ingress"
 #define PART_LUA      "Lua of HAProxy"
 
@@ -93,6 +95,9 @@ struct ingress {
 	struct ingress_search search;
 	struct loop_timer timer, inspection;
 	unsigned inspections;
+	struct stranded_sweep sweep;
+	struct loop_timer sweep_timer;
+	unsigned sweeps_left;
 	uint64_t due_ms, endpoints_from_ms, routes_from_ms, load_from_ms;
 	uint64_t table_until_ms, guards_until_ms; /* The ends of the waits for these. */
 	uint64_t inputs_until_ms;                 /* 0: no routes wait. */
@@ -130,8 +135,14 @@ const char *ingress_closed_ports(const struct ingress *i)
 
 void ingress_services_changed(struct ingress *i)
 {
-	if (i->rows.rows.count > 0 || i->rows.gateways.count > 0)
-		on_changed(i);
+	if (i->closing.has_begun || (i->rows.rows.count == 0 && i->rows.gateways.count == 0))
+		return;
+	on_changed(i);
+	if (!stranded_sweep_is_outdated(&i->sweep, i->config.services))
+		return;
+	i->sweeps_left = SWEEPS;
+	if (!loop_timer_active(&i->sweep_timer))
+		loop_timer_start(&i->sweep_timer, 0);
 }
 
 bool ingress_has_applied(const struct ingress *i, int64_t revision)
@@ -445,6 +456,30 @@ static void on_timer(struct loop_timer *timer)
 	i->routes_from_ms = get_end_of_pause(i, began_us);
 }
 
+/* ---- requests to avoided endpoints ---- */
+
+static void on_sweep_timer(struct loop_timer *timer)
+{
+	struct ingress *i = container_of(timer, struct ingress, sweep_timer);
+	const uint64_t began_us = loop_now_us(i->config.loop);
+	scoped_err struct err *e = NULL;
+
+	if (i->doing == DOING_SEND) { /* HAProxy might choose the same endpoint again. */
+		loop_timer_start(timer, STRANDED_SWEEP_MS / 10);
+		return;
+	}
+	e = stranded_sweep_run(&i->sweep, i->config.services, &i->process.slots,
+			       i->settings.user_id);
+	if (e != NULL)
+		log_warn("requests to an unreachable pod are not moved to another", LOG_ERR(e));
+	/* The sweeps outlast a load, which delays the new endpoints. */
+	i->sweeps_left -= i->doing == DOING_NOTHING;
+	if (e == NULL && i->sweeps_left > 0 && i->sweep.avoided_count > 0)
+		loop_timer_start(timer,
+				 max(get_end_of_pause(i, began_us) - loop_now_ms(i->config.loop),
+				     (uint64_t)STRANDED_SWEEP_MS));
+}
+
 /* ---- results ---- */
 
 static void on_loaded(struct ingress *i, const struct err *err)
@@ -674,6 +709,7 @@ struct ingress *ingress_open(const struct ingress_config *config)
 	i->logins = ingress_logins_new(config, i->logins_name, on_source, i);
 	loop_timer_init(&i->timer, config->loop, on_timer);
 	loop_timer_init(&i->inspection, config->loop, on_inspection);
+	loop_timer_init(&i->sweep_timer, config->loop, on_sweep_timer);
 	i->haproxy = ingress_haproxy_new(&(struct haproxy_config){ .loop = config->loop,
 								   .dir = config->dir,
 								   .services = config->services,
@@ -708,6 +744,7 @@ static void on_logins_closed(void *data)
 	ingress_haproxy_free(i->haproxy);
 	ingress_process_deinit(&i->process);
 	ingress_rows_deinit(&i->rows);
+	stranded_sweep_deinit(&i->sweep);
 	arena_deinit(&i->arena);
 	free(i);
 	closing_end(closing);
@@ -725,6 +762,7 @@ void ingress_close(struct ingress *i, void (*closed)(void *data), void *data)
 {
 	closing_begin(&i->closing, closed, data);
 	loop_timer_stop(&i->timer);
+	loop_timer_stop(&i->sweep_timer);
 	loop_timer_stop(&i->inspection);
 	for (size_t k = 0; k < KIND_COUNT; k++)
 		client_unwatch(i->config.client, &i->watches[k].watch);

@@ -67,6 +67,9 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/live/process.h \
 	agent/network/ingress/live/slots.c \
 	agent/network/ingress/live/slots.h \
+	agent/network/ingress/live/stranded.c \
+	agent/network/ingress/live/stranded.h \
+	agent/network/ingress/live/stranded_io.c \
 	agent/network/ingress/logins.c \
 	agent/network/ingress/logins.h \
 	agent/network/ingress/problems.c \
@@ -124,6 +127,7 @@ tests_unit_agent_check_ingress_SOURCES = \
 	tests/unit/agent/ingress/guards.c \
 	tests/unit/agent/ingress/live.c \
 	tests/unit/agent/ingress/output.c \
+	tests/unit/agent/ingress/stranded.c \
 	tests/unit/agent/ingress.c \
 	tests/unit/agent/ingress_hosts.c \
 	tests/unit/agent/password.c \

@@ -29,6 +29,21 @@ struct endpoints {
 	size_t count;
 };
 
+static bool has_avoided_other(const struct service *row, const struct ip *address)
+{
+	LIST_FOR(link, &row->slices) {
+		const struct slice *slice = container_of(link, struct slice, link);
+
+		for (size_t i = 0; i < slice->endpoint_count; i++)
+			if (slice->endpoints[i].avoided &&
+			    !ip_eq(&slice->endpoints[i].address, address))
+				return true;
+	}
+	return false;
+}
+
+/* With a single server, HAProxy pauses for a second after a failed attempt to connect, even if that went to another
+ * server. So the last endpoint beside avoided ones is listed twice. */
 static struct endpoints find_endpoints(const struct services *s, const struct ingress_pool *pool,
 				       struct arena *a)
 {
@@ -42,6 +57,13 @@ static struct endpoints find_endpoints(const struct services *s, const struct in
 		proxy_backends(s, row, port, 4, a, &b);
 		if (b.cluster_count == 0)
 			proxy_backends(s, row, port, 16, a, &b);
+	}
+	if (b.cluster_count == 1 && s->avoided_count > 0 &&
+	    has_avoided_other(row, &b.cluster->address)) {
+		struct backend *twice = arena_alloc(a, 2 * sizeof(*twice));
+
+		twice[0] = twice[1] = *b.cluster;
+		return (struct endpoints){ twice, 2 };
 	}
 	return (struct endpoints){ b.cluster, b.cluster_count };
 }
@@ -426,6 +448,12 @@ static int by_address(const void *x, const void *y)
 	return c != 0 ? c : (int)slot->port - (int)b->port;
 }
 
+static bool is_listed_twice(const struct endpoints *e)
+{
+	return e->count == 2 && e->items[0].port == e->items[1].port &&
+	       ip_eq(&e->items[0].address, &e->items[1].address);
+}
+
 /* Assigns a new endpoint to the server of a removed one, or to a disabled server. Servers are disabled
  * last, so that a backend whose endpoints are all replaced is never empty. */
 static void update_servers(const struct update *u, const struct endpoints *e)
@@ -439,7 +467,9 @@ static void update_servers(const struct update *u, const struct endpoints *e)
 		const struct backend *found =
 			bsearch(&b->slots[i], e->items, e->count, sizeof(*e->items), by_address);
 
-		stays[i] = found != NULL;
+		if (found != NULL && placed[found - e->items] && is_listed_twice(e))
+			found = &e->items[found == e->items];
+		stays[i] = found != NULL && !placed[found - e->items];
 		if (found != NULL)
 			placed[found - e->items] = true;
 	}

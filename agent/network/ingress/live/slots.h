@@ -19,6 +19,12 @@
 /* An option of the copy's servers, if they speak HTTP/1. */
 #define INGRESS_NO_IDLE_CONNECTIONS "pool-max-conn 0"
 
+/*
+ * A directive of the backends whose sockets may be aborted (stranded.h). It binds nothing, but HAProxy then sets
+ * IP_BIND_ADDRESS_NO_PORT, which the kernel's list of sockets shows. HAProxy 2.6 cannot set a packet mark there.
+ */
+#define INGRESS_REPEATABLE_MARK "source 0.0.0.0"
+
 struct ingress_slot {
 	struct ip address; /* len 0: disabled. */
 	uint16_t port;

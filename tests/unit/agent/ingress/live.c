@@ -198,6 +198,36 @@ TEST(ingress_slots, a_pool_whose_kind_changes_leads_to_its_new_backend)
 	ingress_slots_deinit(&second);
 }
 
+TEST(ingress_slots, the_last_endpoint_beside_an_avoided_one_has_two_servers)
+{
+	struct ingress_pool pool = { .name = "p", .service = "n/wide", .port = "1" };
+	const struct ingress_routes routes = { .pools = &pool, .pool_count = 1 };
+	const struct ingress_backend_slots *b;
+	struct ingress_commands commands = { 0 };
+	struct ingress_slots slots;
+	struct proxy_world w;
+	struct cidr dead;
+
+	proxy_world_init(&w, NULL);
+	proxy_world_put_wide(&w, "", "TCP", 1, 2);
+	ingress_slots_make(&slots, &routes, &(struct ingress_slots){ 0 }, &w.services, 0);
+	b = get_only_backend(&slots);
+	dead = cidr_of_ip(&b->slots[0].address);
+	services_set_avoided(&w.services, &dead, 1);
+	ingress_slots_update(&slots, &w.services, 0, &commands);
+	CHECK(ip_eq(&b->slots[0].address, &b->slots[1].address));
+	CHECK(!ip_eq(&b->slots[0].address, &dead.ip));
+	describe(&w.arena, &commands);
+	ingress_slots_update(&slots, &w.services, 0, &commands);
+	CHECK_STR(describe(&w.arena, &commands), "");
+	services_set_avoided(&w.services, NULL, 0);
+	ingress_slots_update(&slots, &w.services, 0, &commands);
+	CHECK(ip_eq(&b->slots[1].address, &dead.ip));
+	ingress_commands_deinit(&commands);
+	ingress_slots_deinit(&slots);
+	proxy_world_deinit(&w);
+}
+
 TEST(ingress_slots, a_backend_that_verifies_pods_starts_with_a_server)
 {
 	struct ingress_pool pool = {
