@@ -35,6 +35,7 @@ struct agent {
 	struct address tunnel_socket; /* Between tunnels and the server; "" = none. */
 	char selector[300];
 	char user_agent[96];
+	char ingress_ports[16]; /* The value of their label. */
 	bool ready;
 	struct closing closing;
 };
@@ -174,12 +175,12 @@ static void on_pod(struct client_watch *watch, const struct client_event *event)
 /* ---- Open and close ---- */
 
 /* Controllers find the nodes that serve Ingress, Gateways or DNS by labels
- * (ctrl/load_balancer/ingress_status.c, ctrl/gateway/endpoints.c, ctrl/endpoints/dns_endpoint.c). */
+ * (ctrl/load_balancer/ingress_nodes.c, ctrl/gateway/endpoints.c, ctrl/endpoints/dns_endpoint.c). */
 static size_t set_node_labels(struct agent *a)
 {
 	size_t n = a->config.keys->label_count;
 
-	a->labels = mem_alloc((n + 4) * sizeof(*a->labels));
+	a->labels = mem_alloc((n + 5) * sizeof(*a->labels));
 	if (n > 0)
 		memcpy(a->labels, a->config.keys->labels, n * sizeof(*a->labels));
 	if (a->machine == NULL)
@@ -190,6 +191,11 @@ static size_t set_node_labels(struct agent *a)
 					      machine_replicates(a->machine) ? "true" : NULL };
 	a->labels[n++] = (struct node_label){ INGRESS_NODE_LABEL,
 					      machine_serves_ingress(a->machine) ? "true" : NULL };
+	snprintf(a->ingress_ports, sizeof(a->ingress_ports), "%u-%u",
+		 (uint16_t)a->config.keys->ingress_http, (uint16_t)a->config.keys->ingress_https);
+	a->labels[n++] =
+		(struct node_label){ INGRESS_PORTS_LABEL,
+				     machine_serves_ingress(a->machine) ? a->ingress_ports : NULL };
 	a->labels[n++] = (struct node_label){ GATEWAY_NODE_LABEL,
 					      machine_serves_ingress(a->machine) ? "true" : NULL };
 	return n;

@@ -179,6 +179,9 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/helm/input.c \
 	ctrl/helm/job.c \
 	ctrl/helm/record.c \
+	ctrl/load_balancer/ingress_nodes.c \
+	ctrl/load_balancer/ingress_nodes.h \
+	ctrl/load_balancer/ingress_service.c \
 	ctrl/load_balancer/ingress_status.c \
 	ctrl/load_balancer/load_balancer.c \
 	ctrl/load_balancer/load_balancer_pools.c \
@@ -299,6 +302,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/jobs.c \
 	tests/unit/ctrl/legacy_token.c \
 	tests/unit/ctrl/lifecycle.c \
+	tests/unit/ctrl/ingress_service.c \
 	tests/unit/ctrl/load_balancer.c \
 	tests/unit/ctrl/kept_in_use.c \
 	tests/unit/ctrl/kept_volumes.c \

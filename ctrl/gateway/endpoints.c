@@ -12,6 +12,7 @@
 #include "base/ip.h"
 #include "base/limits.h"
 #include "ctrl/gateway/gateway.h"
+#include "ctrl/load_balancer/node_addresses.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 #define SHARES_MIN    100
@@ -53,30 +54,6 @@ bool gateway_node_serves(const struct cache_row *node)
 	       bytes_eq_str(cache_label(node, GATEWAY_NODE_LABEL), "true");
 }
 
-static void add_node(struct gateway_run *r, const struct cache_row *node, struct value lists[2])
-{
-	struct arena *a = r->a;
-	bool has[2] = { false };
-
-	VALUE_FOR(item, value_path(gateway_read(r, node), "status.addresses")) {
-		struct value *endpoint;
-		struct ip ip;
-
-		/* One address that a slice may not have would make the slices of all nodes invalid. */
-		if (!value_is(value_get(item, "type"), "InternalIP") ||
-		    !ip_parse_sloppy(value_get_bytes(item, "address"), &ip) ||
-		    !ip_is_global_unicast(&ip) || has[ip_is_v6(&ip)])
-			continue;
-		has[ip_is_v6(&ip)] = true;
-		endpoint = value_append(a, &lists[ip_is_v6(&ip)], value_object());
-		value_append(a, value_need_list(a, endpoint, "addresses"),
-			     value_str(arena_ip_text(a, &ip)));
-		value_set(a, value_need_object(a, endpoint, "conditions"), "ready",
-			  value_bool(true));
-		value_set_str(a, endpoint, "nodeName", node->name);
-	}
-}
-
 void gateway_list_nodes(struct gateway_run *r, struct value ret[2])
 {
 	const enum controller_kind kind = KIND_NODE;
@@ -86,7 +63,7 @@ void gateway_list_nodes(struct gateway_run *r, struct value ret[2])
 	ret[0] = ret[1] = value_list();
 	for (size_t i = 0; i < count; i++)
 		if (gateway_node_serves(rows[i]) && taken++ < (size_t)LIMIT_GATEWAY_NODES)
-			add_node(r, rows[i], ret);
+			node_addresses_add_endpoints(r->a, gateway_read(r, rows[i]), ret);
 }
 
 static bool has_all_ports(struct gateway_run *r, const struct gateway *g,

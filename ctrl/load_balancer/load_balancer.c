@@ -12,6 +12,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/array.h"
 #include "base/ip.h"
@@ -53,11 +54,9 @@ struct load_balancer_memory {
 	int64_t reported; /* Revision up to which failures were reported. */
 };
 
-/* Service.spec is field 2, ServiceSpec.type 4. */
 static bool has_balancer_type(const struct cache_row *service)
 {
-	return bytes_eq_str(wire_payload(wire_payload(cache_message(service), 2), 4),
-			    "LoadBalancer");
+	return balancer_has_type(cache_message(service));
 }
 
 static bool has_class(const struct load_balancer *l)
@@ -209,11 +208,19 @@ static void read_families(struct load_balancer *l)
 		l->uses_family[0] = true;
 }
 
+/* Until the Service of Ingresses has an address, it comes after those of users. */
+static bool is_unasked(const struct load_balancer *l)
+{
+	return !l->owned && cache_has_label(l->row, INGRESS_SERVICE_LABEL, NULL);
+}
+
 static int compare_age(const void *x, const void *y)
 {
 	const struct load_balancer *a = x, *b = y;
 	int c = strcmp(a->row->ns, b->row->ns);
 
+	if (is_unasked(a) != is_unasked(b))
+		return is_unasked(a) ? 1 : -1;
 	if (a->row->created_s != b->row->created_s)
 		return a->row->created_s < b->row->created_s ? -1 : 1;
 	return c != 0 ? c : strcmp(a->row->name, b->row->name);

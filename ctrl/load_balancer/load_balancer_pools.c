@@ -5,8 +5,10 @@
  */
 #include "ctrl/load_balancer/load_balancer_pools.h"
 
+#include "api/machinery/codec/wire.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/array.h"
 
@@ -124,6 +126,12 @@ static void read_sharing(struct arena *a, struct balancer *b)
 	}
 }
 
+/* Service.spec is field 2, ServiceSpec.type 4. */
+bool balancer_has_type(struct bytes service)
+{
+	return bytes_eq_str(wire_payload(wire_payload(service, 2), 4), "LoadBalancer");
+}
+
 bool balancer_read(struct arena *a, const struct value *service, struct balancer *ret,
 		   const char **ret_invalid)
 {
@@ -133,6 +141,7 @@ bool balancer_read(struct arena *a, const struct value *service, struct balancer
 	*ret = (struct balancer){
 		.service = service,
 		.ns = metadata_namespace_bytes(service),
+		.prefers_last = metadata_label(service, INGRESS_SERVICE_LABEL) != NULL,
 		.pool = find_annotation(service, pool_annotations, ARRAY_SIZE(pool_annotations)),
 	};
 	read_sharing(a, ret);
@@ -358,10 +367,19 @@ static bool is_avoided(const struct ip *ip)
 	return !ip_is_v6(ip) && (ip->bytes[3] == 0 || ip->bytes[3] == 255);
 }
 
+/* False after the lowest address. */
+static bool step_down(struct ip *ip)
+{
+	for (size_t i = ip->len; i-- > 0;)
+		if (ip->bytes[i]-- != 0)
+			return true;
+	return false;
+}
+
 static bool choose_from_range(const struct pools *p, const struct balancer *b,
 			      const struct address_range *r, struct ip *ret)
 {
-	struct ip ip = r->first;
+	struct ip ip = b->prefers_last ? r->last : r->first;
 
 	do {
 		const struct user *u = map_get(&p->users, ip_bytes(&ip));
@@ -371,7 +389,7 @@ static bool choose_from_range(const struct pools *p, const struct balancer *b,
 			*ret = ip;
 			return true;
 		}
-	} while (ip_next(&ip) && address_range_has(r, &ip));
+	} while ((b->prefers_last ? step_down(&ip) : ip_next(&ip)) && address_range_has(r, &ip));
 	return false;
 }
 

@@ -22,10 +22,14 @@ struct balancer {
 	/* The request replaces no address. Earlier releases ignored Cilium's annotation and assigned any
 	 * address, which an upgrade must not take away. */
 	bool keeps_addresses;
+	/* For Ingresses, which get an address unasked: people request the first ones of a range. */
+	bool prefers_last;
 	struct bytes pool;        /* Name of the pool; empty: any. */
 	struct bytes sharing;     /* Services with the same key may share an address. */
 	struct value shares_with; /* Its members are the namespaces of those, or "*". */
 };
+/* Whether an encoded Service has the type LoadBalancer. */
+bool balancer_has_type(struct bytes service);
 /* Reads loadBalancerIP and the annotations of MetalLB, kube-vip and Cilium. Returns false, with the text in
  * *ret_invalid, if a requested address is none. */
 bool balancer_read(struct arena *a, const struct value *service, struct balancer *ret,

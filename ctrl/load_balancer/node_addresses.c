@@ -5,6 +5,7 @@
  */
 #include "ctrl/load_balancer/node_addresses.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/load_balancer.h"
@@ -150,4 +151,27 @@ bool node_addresses_differ(const struct cache_row *old, const struct cache_row *
 		return true;
 	return !value_equal(&a, value_path(cache_read(&a, old), "status.addresses"),
 			    value_path(cache_read(&a, row), "status.addresses"));
+}
+
+void node_addresses_add_endpoints(struct arena *a, const struct value *node, struct value lists[2])
+{
+	bool has[2] = { false };
+
+	VALUE_FOR(item, value_path(node, "status.addresses")) {
+		struct value *endpoint;
+		struct ip ip;
+
+		/* One address that a slice may not have would make the slices of all nodes invalid. */
+		if (!value_is(value_get(item, "type"), "InternalIP") ||
+		    !ip_parse_sloppy(value_get_bytes(item, "address"), &ip) ||
+		    !ip_is_global_unicast(&ip) || has[ip_is_v6(&ip)])
+			continue;
+		has[ip_is_v6(&ip)] = true;
+		endpoint = value_append(a, &lists[ip_is_v6(&ip)], value_object());
+		value_append(a, value_need_list(a, endpoint, "addresses"),
+			     value_str(arena_ip_text(a, &ip)));
+		value_set(a, value_need_object(a, endpoint, "conditions"), "ready",
+			  value_bool(true));
+		value_set_str(a, endpoint, "nodeName", metadata_name(a, node));
+	}
 }

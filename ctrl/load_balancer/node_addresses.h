@@ -32,4 +32,7 @@ struct value node_addresses_choose(struct reconcile *rc, const struct node_addre
 /* Whether a change of a Node can change these results. Accepts NULL. */
 bool node_addresses_differ(const struct cache_row *old, const struct cache_row *row);
 
+/* Appends a Node as an endpoint to the lists of IPv4 and IPv6, for a Service that leads to its proxy. */
+void node_addresses_add_endpoints(struct arena *a, const struct value *node, struct value lists[2]);
+
 #endif

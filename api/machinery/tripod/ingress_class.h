@@ -12,6 +12,13 @@
 #define INGRESS_CLASS "tripod"
 /* Label of nodes that serve Ingress, set by their agents. */
 #define INGRESS_NODE_LABEL "tripod.io/ingress"
+/* Another one, with their ports of HTTP and HTTPS: "80-443". 0 = none. */
+#define INGRESS_PORTS_LABEL "tripod.io/ingress-ports"
+/* The Service that gives Ingresses an address of a LoadBalancerPool, and the label of it and its slices. */
+#define INGRESS_SERVICE_NAMESPACE "kube-system"
+#define INGRESS_SERVICE_NAME      "tripod-ingress"
+#define INGRESS_SLICE_NAME(v6)    ((v6) ? INGRESS_SERVICE_NAME "-ipv6" : INGRESS_SERVICE_NAME "-ipv4")
+#define INGRESS_SERVICE_LABEL     "tripod.io/ingress-address"
 /* Annotation of the oldest Ingress of a host, or of its class: the other namespaces that may use the host. */
 #define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
 /* Annotation of a class: "false" makes that the default for ssl-redirect of its Ingresses. */

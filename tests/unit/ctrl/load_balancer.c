@@ -69,6 +69,11 @@ static const struct {
 } cases[] = {
 	{ "the lowest free address", SMALL SERVICE("x", "0Z'", "", ""), GIVES("x", "10.9.0.1") },
 	{ "a Service keeps its address", SMALL SERVICE("x", "0Z'" OWNED, "", HAS("10.9.0.2")), "" },
+	{ "that of Ingresses comes last",
+	  POOL("one", "'addresses':['10.9.0.1']")
+		  SERVICE("x", "0Z','labels':{'" INGRESS_SERVICE_LABEL "':'true'}", "", "")
+			  SERVICE("y", "1Z'", "", ""),
+	  FAILS("x", "no available IPs") GIVES("y", "10.9.0.1") },
 	{ "without a pool other controllers serve it", SERVICE("x", "0Z'", "", ""),
 	  "event Normal WaitingForLoadBalancer Service/x: there is no LoadBalancerPool; create "
 	  "one, unless another controller serves this Service\n" },
