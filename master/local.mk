@@ -72,6 +72,7 @@ master_libmaster_a_SOURCES = \
 	master/control/control_client.h \
 	master/control/control_crashes.c \
 	master/control/control_events.c \
+	master/control/control_fitness.c \
 	master/control/control_gc.c \
 	master/control/control_leases.c \
 	master/control/control_load.c \
@@ -84,6 +85,10 @@ master_libmaster_a_SOURCES = \
 	master/control/control_signer.c \
 	master/control/control_token_uses.c \
 	master/control/control_watch.c \
+	master/dismissal.c \
+	master/dismissal.h \
+	master/dismissal_step.c \
+	master/dismissal_step.h \
 	master/encryption/keeper.c \
 	master/encryption/keeper.h \
 	master/failover/detector.c \
@@ -230,9 +235,11 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/control_events.c \
 	tests/unit/master/control_leases.c \
 	tests/unit/master/damaged_objects.c \
+	tests/unit/master/dismissal.c \
 	tests/unit/master/event_rate.c \
 	tests/unit/master/encryption_plan.c \
 	tests/unit/master/fair_requests.c \
+	tests/unit/master/fitness.c \
 	tests/unit/master/health.c \
 	tests/unit/master/health_readers.c \
 	tests/unit/master/kubernetes_service.c \

@@ -26,6 +26,7 @@
 #include "api/server/auth/old_certificates.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/fairness/keeper.h"
+#include "api/server/fitness/fitness_table.h"
 #include "api/server/hold.h"
 #include "api/server/prefix_watch.h"
 #include "api/server/session/session_table.h"
@@ -183,6 +184,8 @@ static void on_status(void *data)
 		daemon_wake();
 	if (m->vip != NULL)
 		vip_hold(m->vip, st.ready && st.role == STORE_LEADER && hold != HOLD_RESTORE);
+	if (m->stage != MASTER_STOPPING)
+		master_servers_review(m->servers);
 	/* A new cluster is not ready before its namespaces and roles exist. */
 	if (m->stage == MASTER_STARTING && auth_has_roles(m->auth) && m->settings.settled &&
 	    (m->bootstrap != NULL ? api_bootstrap_done(m->bootstrap) : m->config.store_only)) {
@@ -409,26 +412,33 @@ static struct err *open_control(struct master *m)
 	return NULL;
 }
 
+static void on_own_fitness(void *data)
+{
+	struct master *m = data;
+
+	master_servers_review(m->servers);
+}
+
 static struct err *open_servers(struct master *m)
 {
-	const struct master_servers_config config = {
-		.config = &m->config,
-		.certificates = &m->certificates,
-		.store = m->store,
-		.auth = m->auth,
-		.sessions = m->sessions,
-		.kinds = m->kinds,
-		.aggregated = m->aggregated,
-		.audit = m->audit,
-		.login = &m->settings.login,
-		.old_certificates = m->old_certificates,
-		.old_etcd_certificates = m->old_etcd_certificates,
-		.join = &m->authority.join,
-		.orders = &m->orders.handler,
-		.keys = &m->keys.in_use,
-		.virtual_ip_missing = m->vip != NULL ? vip_missing(m->vip) : NULL
-	};
+	const struct master_servers_config config = { .config = &m->config,
+						      .certificates = &m->certificates,
+						      .store = m->store,
+						      .auth = m->auth,
+						      .sessions = m->sessions,
+						      .kinds = m->kinds,
+						      .aggregated = m->aggregated,
+						      .audit = m->audit,
+						      .login = &m->settings.login,
+						      .old_certificates = m->old_certificates,
+						      .old_etcd_certificates =
+							      m->old_etcd_certificates,
+						      .join = &m->authority.join,
+						      .orders = &m->orders.handler,
+						      .keys = &m->keys.in_use,
+						      .vip = m->vip };
 
+	fitness_table_watch(session_table_fitness(m->sessions), on_own_fitness, m);
 	return master_servers_open(&config, &m->servers);
 }
 
@@ -744,6 +754,7 @@ static enum daemon_end run_until_signal(struct master *m)
 	const struct watchdog_config watchdog = { .limit_ms = (uint64_t)m->config.stall_ms,
 						  .store = m->store,
 						  .store_loop = m->store_loop,
+						  .fitness = session_table_fitness(m->sessions),
 						  .vip = m->vip };
 	const struct daemon_events events = {
 		.on_reload = on_reload, .on_minute = on_minute, .on_wake = on_wake, .data = m

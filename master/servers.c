@@ -9,6 +9,7 @@
 #include "base/os/system_clock.h"
 #include "daemon/daemon.h"
 #include "daemon/version.h"
+#include "master/dismissal.h"
 #include "master/servers.h"
 #include "store/etcd/etcd_server.h"
 
@@ -21,7 +22,8 @@ struct server_loop {
 	struct master_servers *servers;
 	struct loop *loop;
 	struct api_server *api;
-	struct etcd_server *etcd; /* NULL: none. */
+	struct etcd_server *etcd;   /* NULL: none. */
+	struct dismissal dismissal; /* With `etcd`. */
 	struct loop_post close_post;
 	int open_servers;
 };
@@ -112,7 +114,9 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 	api.join = c->join;
 	api.certificates_expire_s = &c->certificates->expire_s;
 	api.keys = c->keys;
-	api.virtual_ip_missing = c->virtual_ip_missing;
+	api.virtual_ip_missing = c->vip != NULL ? vip_missing(c->vip) : NULL;
+	api.refuses = dismissal_refuses;
+	api.refuses_data = &l->dismissal;
 	api.old_certificates = c->old_certificates;
 	api.old_etcd_certificates = c->old_etcd_certificates;
 	api.tls = c->certificates->tls[CERTIFICATE_API];
@@ -123,6 +127,8 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 	TRY(open_api_server(s, l, &api));
 	TRY(etcd_server_open(l->loop, &etcd, &l->etcd));
 	l->open_servers++;
+	l->dismissal = (struct dismissal){ c, l->loop, l->api, l->etcd };
+	dismissal_start(&l->dismissal);
 	return NULL;
 }
 
@@ -179,6 +185,12 @@ void master_servers_start(struct master_servers *s)
 		loop_thread_start(s->loops[i].loop);
 }
 
+void master_servers_review(struct master_servers *s)
+{
+	for (size_t i = 0; i + 1 < s->loop_count; i++)
+		dismissal_review(&s->loops[i].dismissal);
+}
+
 /* ---- closing ---- */
 
 static void on_server_closed(void *data)
@@ -196,8 +208,10 @@ static void on_close_loop(struct loop_post *post)
 	if (l == &l->servers->long_loop && l->servers->monitor != NULL)
 		aggregate_monitor_stop(l->servers->monitor);
 	api_server_close(l->api, DRAIN_MS, on_server_closed, l);
-	if (l->etcd != NULL)
-		etcd_server_close(l->etcd, DRAIN_MS, on_server_closed, l);
+	if (l->etcd == NULL)
+		return;
+	dismissal_stop(&l->dismissal);
+	etcd_server_close(l->etcd, DRAIN_MS, on_server_closed, l);
 }
 
 static void wait_closed(struct master_servers *s, size_t n)

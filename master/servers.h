@@ -6,7 +6,7 @@
  *  - one for administrators on this machine, with a Unix socket and no limits on requests;
  *  - one without listener for long-running requests that the others hand over.
  *
- * All functions are called on the main thread.
+ * Unless stated otherwise, functions are called on the main thread.
  */
 #ifndef MASTER_SERVERS_H
 #define MASTER_SERVERS_H
@@ -14,6 +14,7 @@
 #include "api/server/server.h"
 #include "daemon/config/config.h"
 #include "master/certificates.h"
+#include "master/vip.h"
 
 /* Everything is borrowed until master_servers_free. */
 struct master_servers_config {
@@ -30,7 +31,7 @@ struct master_servers_config {
 	const struct join_authority *join;
 	struct orders_handler *orders;
 	const struct server_keys *keys;
-	const _Atomic bool *virtual_ip_missing; /* See vip_missing; NULL: none is configured. */
+	const struct vip *vip; /* NULL: none is configured. */
 };
 
 struct master_servers;
@@ -40,6 +41,8 @@ struct err *master_servers_open(const struct master_servers_config *config,
 				struct master_servers **ret) MUST_CHECK;
 /* Starts a thread for each loop. */
 void master_servers_start(struct master_servers *s);
+/* A fact of dismissal_step.h may have changed. Any thread, until master_servers_free. */
+void master_servers_review(struct master_servers *s);
 /* Stops accepting, and waits some seconds for requests in flight. Before auth and store are closed. */
 void master_servers_close(struct master_servers *s);
 /* Ends the threads. After the store is closed, since it posts events to the loops. */

@@ -2,7 +2,8 @@
 /*
  * io: answers ARP and neighbour discovery for the virtual IPs. A thread reads the requests that arrive on one
  * interface, and answers them while this master holds the addresses. A takeover sends three announcements of each,
- * 100 ms apart, since one frame may be lost while a switch learns the address.
+ * 100 ms apart, since one frame may be lost while a switch learns the address. More follow, up to
+ * ANNOUNCE_MAX_MS apart: a client that has missed those never asks again while its old master answers TCP.
  *
  * The same thread checks the setup (vip_link.h) every CHECK_MS, and makes it again if a part is gone.
  * Failure: while the setup cannot be made, the master runs without the virtual IP and keeps trying. At
@@ -16,6 +17,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/log.h"
 #include "base/progress.h"
 #include "base/os/system_clock.h"
@@ -23,15 +25,19 @@
 
 #define LOG_COMPONENT "vip"
 
-#define ANNOUNCEMENTS 3
-#define ANNOUNCE_MS   100
-#define CHECK_MS      2000
+#define URGENT          3
+#define ANNOUNCE_MS     100
+#define ANNOUNCE_MAX_MS 5000
+#define PAUSED_MS       200
+#define CHECK_MS        2000
 
 struct vip {
 	pthread_t thread;
-	struct vip_link link; /* The thread's, like the next two. */
+	struct vip_link link; /* The thread's, like the next four. */
 	char *failure;        /* Why the setup failed, as it was logged; NULL: it did not. */
 	uint64_t check_ms;
+	uint64_t announce_ms; /* When the next announcement is due. */
+	uint64_t announced;   /* Since the takeover. */
 	int wake_fd;
 	atomic_bool missing;
 	atomic_bool hold;
@@ -40,7 +46,7 @@ struct vip {
 	atomic_bool closing;
 };
 
-static bool is_held(struct vip *v)
+bool vip_is_held(const struct vip *v)
 {
 	return atomic_load(&v->hold) && !atomic_load(&v->suspended);
 }
@@ -50,7 +56,7 @@ static void answer_arp(struct vip *v)
 	struct arp_request request;
 
 	if (arp_read_request(&v->link.arp, &request) &&
-	    memcmp(request.target, v->link.v4, 4) == 0 && is_held(v))
+	    memcmp(request.target, v->link.v4, 4) == 0 && vip_is_held(v))
 		arp_reply(&v->link.arp, &request);
 }
 
@@ -59,7 +65,7 @@ static void answer_solicitation(struct vip *v)
 	struct ndp_solicitation s;
 
 	if (ndp_read_solicitation(&v->link.ndp, &s) && memcmp(s.target, v->link.v6, 16) == 0 &&
-	    is_held(v))
+	    vip_is_held(v))
 		ndp_reply(&v->link.ndp, &s);
 }
 
@@ -112,10 +118,30 @@ static void check_setup(struct vip *v)
 	set_up(v);
 }
 
+/* Returns the time until the next announcement. */
+static uint64_t announce_if_due(struct vip *v)
+{
+	const uint64_t now_ms = system_monotonic_ms();
+
+	if (atomic_exchange(&v->announce, false)) {
+		v->announce_ms = now_ms;
+		v->announced = 0;
+	}
+	if (!vip_is_held(v))
+		return CHECK_MS;
+	if (now_ms < v->announce_ms)
+		return v->announce_ms - now_ms;
+	/* After a pause of the process, it takes a moment to learn that another master leads. */
+	if (now_ms - v->announce_ms < PAUSED_MS)
+		announce_addresses(v);
+	v->announce_ms = now_ms + backoff_after(max(v->announced++, UINT64_C(1)), ANNOUNCE_MS,
+						ANNOUNCE_MAX_MS);
+	return v->announce_ms - now_ms;
+}
+
 static void *vip_run(void *data)
 {
 	struct vip *v = data;
-	int announce = 0;
 	uint64_t wakes;
 
 	pthread_setname_np(pthread_self(), "vip");
@@ -126,32 +152,22 @@ static void *vip_run(void *data)
 					{ .fd = v->link.arp.fd, .events = POLLIN },
 					{ .fd = v->link.ndp.fd, .events = POLLIN } };
 		int n;
-		bool taken_over;
 
 		progress_beat();
-		n = poll(fds, ARRAY_SIZE(fds), announce > 0 ? ANNOUNCE_MS : CHECK_MS);
+		n = poll(fds, ARRAY_SIZE(fds), (int)min(announce_if_due(v), (uint64_t)CHECK_MS));
 		if (n > 0 && fds[0].revents != 0)
 			(void)!read(v->wake_fd, &wakes, sizeof(wakes));
 		if (n > 0 && fds[1].revents != 0)
 			answer_arp(v);
 		if (n > 0 && fds[2].revents != 0)
 			answer_solicitation(v);
-		/* After a takeover's announcements, which must not wait. */
-		if (announce == 0 && !atomic_load(&v->announce)) {
+		/* After a takeover's first announcements, which must not wait. */
+		if (!atomic_load(&v->announce) && (!vip_is_held(v) || v->announced >= URGENT)) {
 			/* It needs the kernel's RTNL lock, which is held for seconds while many
 			 * pods start. That is no reason to give up leadership. */
 			progress_slow_begin();
 			check_setup(v);
 			progress_slow_end();
-		}
-		taken_over = atomic_exchange(&v->announce, false);
-		if (taken_over)
-			announce = ANNOUNCEMENTS;
-		if (!is_held(v))
-			announce = 0;
-		if (announce > 0 && (n == 0 || taken_over)) {
-			announce--;
-			announce_addresses(v);
 		}
 	}
 	progress_unregister();
@@ -196,7 +212,7 @@ static void set_held(struct vip *v, atomic_bool *which, bool value)
 {
 	if (atomic_exchange(which, value) == value)
 		return;
-	if (is_held(v))
+	if (vip_is_held(v))
 		atomic_store(&v->announce, true);
 	wake_thread(v);
 }

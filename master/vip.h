@@ -5,7 +5,7 @@
  *
  * Every master has the addresses on lo, so that it accepts connections to them, but its kernel does not
  * answer ARP or neighbour discovery for them. The master that holds them answers from a thread, so they
- * are released when the process ends (docs/internals/master/master.md). A takeover is announced with
+ * are released when the process ends (docs/internals/master/master.md). The holder announces them with
  * gratuitous ARP (RFC 5227 section 3) and unsolicited advertisements (RFC 4861, 7.2.6).
  */
 #ifndef MASTER_VIP_H
@@ -28,6 +28,7 @@ struct err *vip_open(const struct vip_config *config, struct vip **ret) MUST_CHE
 /* True while the setup is missing. Any thread; valid until vip_close. */
 const atomic_bool *vip_missing(const struct vip *v);
 void vip_hold(struct vip *v, bool hold); /* Any thread; takes effect at once. */
+bool vip_is_held(const struct vip *v);   /* Any thread. */
 /* While it is suspended no address is held, whatever vip_hold says. Any thread. */
 void vip_suspend(struct vip *v, bool suspended);
 void vip_close(

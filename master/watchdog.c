@@ -7,7 +7,7 @@
  * (progress_stall_step). Time in which the whole process was stopped (SIGSTOP, debugger, suspended
  * machine) is excluded: one check counts at most twice the planned interval.
  *
- *   the store hangs STORE_MS    the virtual IP is released; the others elect a leader by themselves
+ *   the store hangs STORE_MS    the virtual IP is released and clients are sent away; the others elect a leader
  *   half of the limit           a warning, /livez fails, leadership is transferred
  *   the limit                   the process ends
  *
@@ -48,6 +48,8 @@
 #define CHECK_MS      200 /* Interval of checks. */
 #define CHECK_FAST_MS 100 /* While a thread makes no progress. */
 #define STORE_MS      1000
+#define WAKES         9 /* Their median shows a starved process, and ignores one pause. */
+#define CPU_PERIOD_US 2000000
 
 static struct {
 	struct watchdog_config config;
@@ -57,6 +59,10 @@ static struct {
 	pthread_mutex_t store_lock; /* The store is open, or `closing` is set. */
 	struct store_transfer transfer;
 	atomic_bool transferring;
+	uint32_t late_ms[WAKES]; /* Of the last wake-ups of this thread, a ring. */
+	size_t wakes;
+	uint64_t cpu_us, cpu_read_us;
+	bool is_busy;
 } w = { .store_lock = PTHREAD_MUTEX_INITIALIZER };
 
 /* Result of one check of all threads. */
@@ -246,12 +252,57 @@ static void transfer_leadership(void)
 	pthread_mutex_unlock(&w.store_lock);
 }
 
+/* ---- vitals ---- */
+
+static uint32_t find_median_lateness(void)
+{
+	uint32_t median = 0;
+
+	for (size_t i = 0; i < WAKES; i++) {
+		size_t as_late = 0;
+
+		for (size_t k = 0; k < WAKES; k++)
+			as_late += w.late_ms[k] >= w.late_ms[i];
+		if (as_late > WAKES / 2)
+			median = max(median, w.late_ms[i]);
+	}
+	return median;
+}
+
+static void measure_cpu(uint64_t now_us)
+{
+	struct timespec used;
+	uint64_t cpu_us;
+
+	if (now_us - w.cpu_read_us < CPU_PERIOD_US ||
+	    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) != 0)
+		return;
+	cpu_us = (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+	w.is_busy = 2 * (cpu_us - w.cpu_us) >= now_us - w.cpu_read_us;
+	w.cpu_us = cpu_us;
+	w.cpu_read_us = now_us;
+}
+
+/* This thread has no work that grows with the load or the role, so only the machine can delay it. */
+static void report_vitals(uint64_t now_us, uint64_t late_ms, bool store_hangs)
+{
+	w.late_ms[w.wakes++ % WAKES] = (uint32_t)min(late_ms, (uint64_t)UINT32_MAX);
+	measure_cpu(now_us);
+	pthread_mutex_lock(&w.store_lock);
+	if (!atomic_load(&w.closing))
+		fitness_table_set_vitals(
+			w.config.fitness,
+			(struct fitness_vitals){ find_median_lateness(), w.is_busy }, store_hangs);
+	pthread_mutex_unlock(&w.store_lock);
+}
+
 static void *watchdog_run(void *data)
 {
 	uint64_t pause_ms = CHECK_MS, last_us = system_monotonic_us(), woken_us = 0;
 
 	while (wait_until(&w.stop, pause_ms) != 0) {
 		uint64_t now = system_monotonic_us();
+		const uint64_t late_ms = max((now - last_us) / 1000, pause_ms) - pause_ms;
 		struct check check = { .passed_us = min(now - last_us, 2000 * pause_ms) };
 
 		last_us = now;
@@ -262,6 +313,7 @@ static void *watchdog_run(void *data)
 		progress_set_stalled(check.late);
 		if (w.config.vip != NULL)
 			vip_suspend(w.config.vip, check.store_hangs);
+		report_vitals(now, late_ms, check.store_hangs);
 		if (check.hand_over && !check.store_hangs)
 			transfer_leadership();
 		pause_ms = check.faster ? CHECK_FAST_MS : CHECK_MS;

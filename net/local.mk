@@ -150,6 +150,8 @@ net_libnet_a_SOURCES += \
 	net/http/http_queue.c \
 	net/http/http_queue.h \
 	net/http/http_server.c \
+	net/http/http_trials.c \
+	net/http/http_trials.h \
 	net/http/http_work.c \
 	net/http/http_work.h \
 	net/http/websocket.c \

@@ -15,6 +15,9 @@
 #include "api/machinery/status.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/timestamp.h"
+#include "api/server/fitness/fitness_table.h"
+#include "api/server/session/session_table.h"
+#include "net/http/http_trials.h"
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
 #include "api/server/fairness/fairness.h"
@@ -56,6 +59,19 @@ static bool check_formed(const struct api_server *s, const struct store_status *
 static bool check_leader(const struct api_server *s, const struct store_status *st)
 {
 	return st->ready && !progress_is_stalled(); /* A store that hangs publishes no status. */
+}
+
+static struct own_fitness get_own_fitness(const struct api_server *s)
+{
+	return s->config.sessions == NULL
+		       ? (struct own_fitness){ 0 }
+		       : fitness_table_own(session_table_fitness(s->config.sessions));
+}
+
+/* For load balancers in front of the masters. */
+static bool check_fitness(const struct api_server *s, const struct store_status *st)
+{
+	return !get_own_fitness(s).is_replaceable;
 }
 
 static bool check_space(const struct api_server *s, const struct store_status *st)
@@ -130,6 +146,7 @@ static const struct check checks[] = {
 	{ "informer-sync", READY, check_leader },
 	{ "membership", READY, check_formed },
 	{ "store", READY, check_leader },
+	{ "fitness", READY, check_fitness },
 	{ "store-space", 0, check_space, READY },
 	{ HOOK "start-system-namespaces-controller", FORMED, check_namespaces, ALL },
 	{ HOOK "rbac/bootstrap-roles", FORMED, check_roles, ALL },
@@ -342,6 +359,17 @@ static bool has_invalid_timeout(const struct query *q)
 	return e != NULL;
 }
 
+/* Whatever the verdict on this master is, since trials must show its recovery. */
+static void serve_trial(const struct api_server *s, struct http_exchange *x)
+{
+	static const uint8_t padding[HTTP_TRIAL_BYTES];
+	struct store_status st;
+
+	store_status_get(s->config.store, &st);
+	http_reply(x, check_leader(s, &st) && !get_own_fitness(s).store_hangs ? 200 : 503,
+		   "application/octet-stream", BYTES(padding, sizeof(padding)));
+}
+
 bool api_health_serve(struct api_server *s, struct http_exchange *x)
 {
 	const char *path;
@@ -350,6 +378,10 @@ bool api_health_serve(struct api_server *s, struct http_exchange *x)
 	/* Most requests, which are parsed later. */
 	if (bytes_has_prefix(x->path, BYTES_STR("/api")))
 		return false;
+	if (bytes_eq_str(x->path, HTTP_TRIAL_PATH)) {
+		serve_trial(s, x);
+		return true;
+	}
 	query_split(&x->arena, x->path, &path, &q);
 	if (has_invalid_timeout(&q))
 		return false; /* The pipeline refuses it, as for every path. */

@@ -113,6 +113,10 @@ api_server_librest_a_SOURCES = \
 	api/server/fairness/fairness_impl.h \
 	api/server/fairness/keeper.c \
 	api/server/fairness/keeper.h \
+	api/server/fitness/fitness.c \
+	api/server/fitness/fitness.h \
+	api/server/fitness/fitness_table.c \
+	api/server/fitness/fitness_table.h \
 	api/server/flow.c \
 	api/server/flow.h \
 	api/server/dashboard/dashboard.c \

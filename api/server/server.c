@@ -145,6 +145,20 @@ static bool is_streamed(void *data, const struct http_exchange *x)
 	return b != NULL;
 }
 
+static bool refuses_connection(void *data, const struct conn *conn)
+{
+	const struct api_server *s = data;
+
+	return s->config.refuses != NULL && s->config.refuses(s->config.refuses_data, conn);
+}
+
+size_t api_server_abort_connections(struct api_server *s,
+				    bool (*is_chosen)(void *data, const struct conn *conn),
+				    void *data)
+{
+	return http_server_abort_connections(s->http, is_chosen, data);
+}
+
 static void on_splice_end(struct splices *splices, void *upgraded)
 {
 	struct api_server *s = container_of(splices, struct api_server, splices);
@@ -178,6 +192,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 		.no_listener = config->local_only,
 		.on_request = on_request,
 		.is_streamed = is_streamed,
+		.refuses = refuses_connection,
 		.claims = true,
 		.data = s,
 		.too_large_json = s->too_large,

@@ -67,6 +67,9 @@ struct api_server_config {
 	struct address address;
 	struct address also[HTTP_ALSO_MAX]; /* Further addresses; "" = none. */
 	bool freebind;
+	/* Whether a new connection is closed at once. NULL = never. */
+	bool (*refuses)(void *data, const struct conn *conn);
+	void *refuses_data;
 	struct tls *tls;
 	const char *cluster; /* Borrowed for the life of the server, like the store. */
 	/* Of the masters, one of each IP family; NULL = none. Borrowed. */
@@ -80,6 +83,10 @@ struct api_server_config {
 /* On the loop's thread, or before it runs. */
 struct err *api_server_open(struct loop *loop, const struct api_server_config *config,
 			    struct api_server **ret) MUST_CHECK;
+/* As http_server_abort_connections. Loop's thread. */
+size_t api_server_abort_connections(struct api_server *s,
+				    bool (*is_chosen)(void *data, const struct conn *conn),
+				    void *data);
 /* Waits at most grace_ms for requests in flight. Then frees the server and calls closed(data), on
  * the loop's thread. Loop's thread. */
 void api_server_close(struct api_server *s, uint64_t grace_ms, void (*closed)(void *data),

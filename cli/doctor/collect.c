@@ -97,14 +97,40 @@ static struct err *collect_machines(struct collection *c)
 	return NULL;
 }
 
-static struct err *collect_all(struct collection *c)
+static struct err *collect_cluster(struct collection *c)
 {
 	TRY(collect_masters(c));
 	value_set(c->a, &c->facts, "nowMs", value_int(system_wall_ms()));
 	value_set(c->a, &c->facts, "graceMs", value_int(call_number(c->call, "grace")));
+	if (c->api.tls != NULL)
+		collect_objects(c);
+	return NULL;
+}
+
+/* A sick master sends its clients away, or leaves them waiting until another leads. */
+static bool has_lost_master(const struct collection *c)
+{
+	if (value_count(value_path(&c->facts, "status.members")) < 2)
+		return false;
+	VALUE_FOR(list, value_get(&c->facts, "unread"))
+		if (value_is(value_get(list, "code"), "CLOSED") ||
+		    value_is(value_get(list, "code"), "TIMEOUT"))
+			return true;
+	return false;
+}
+
+static struct err *collect_all(struct collection *c)
+{
+	TRY(collect_cluster(c));
+	if (has_lost_master(c)) {
+		masters_deinit(&c->masters);
+		c->masters = (struct masters){ 0 };
+		c->api = (struct request_target){ 0 };
+		c->facts = value_object();
+		TRY(collect_cluster(c));
+	}
 	if (c->api.tls == NULL)
 		return NULL;
-	collect_objects(c);
 	judgement_add_lists(&c->judgement, &c->facts);
 	/* A master forwards nothing to an agent unless it knows that the user may still do that. */
 	if (!value_true(value_path(&c->facts, "status.hasLeader")))

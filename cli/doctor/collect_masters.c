@@ -115,6 +115,17 @@ static bool is_listening(const char *address, int64_t port)
 	       TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&to, len)) == 0;
 }
 
+/* Of a master that has answered. One whose store hangs still reports the role of its last term. */
+static int rank_master(const struct query *q, size_t i)
+{
+	const struct member_row row = query_row(q, i);
+
+	for (size_t k = 0; k < q->count; k++)
+		if (query_row(q, k).term > row.term && q->masters[k].answer->ready)
+			return 1;
+	return 1 + 2 * q->masters[i].answer->ready + (strcmp(row.role, "leader") == 0);
+}
+
 /* Each master that has answered gets two requests. */
 static struct err *ask_members(struct collection *c, const struct query *q, struct value *members)
 {
@@ -135,7 +146,7 @@ static struct err *ask_members(struct collection *c, const struct query *q, stru
 		}
 		TRY(masters_target(&c->masters, MASTERS_REST, s->address, &to));
 		to.timeout_ms = ANSWER_MS;
-		rank = 1 + 2 * s->answer->ready + (strcmp(query_row(q, i).role, "leader") == 0);
+		rank = rank_master(q, i);
 		if (rank > best)
 			c->api = to;
 		best = max(best, rank);

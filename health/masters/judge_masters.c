@@ -232,6 +232,57 @@ static void report_absence(struct judge *j, const struct value *members, const s
 		      judge_text(j, m, "why"), .subject = subject);
 }
 
+/* The leader's verdict decides on the Service. A former leader that hangs still names itself. */
+static const struct value *find_verdict(const struct value *members, const char *name)
+{
+	const struct value *leader = NULL;
+
+	VALUE_FOR(m, members)
+		if (has_role(m, "leader") &&
+		    (leader == NULL || judge_number(m, "term") > judge_number(leader, "term")))
+			leader = m;
+	return judge_find_named(value_get(leader, "unfit"), name);
+}
+
+static struct explanation explain_unfitness(const struct judge *j, const struct value *verdict)
+{
+	const struct value *fault = value_get(verdict, "fault");
+
+	if (value_is(fault, "starved"))
+		return (struct explanation){
+			"its process seldom gets a CPU, so the other masters take its clients",
+			"look at the machine's load, swap and CPU limits; it returns by itself"
+		};
+	if (value_is(fault, "flapping"))
+		return (struct explanation){
+			"keeps losing contact with the leader, so the other masters take its "
+			"clients",
+			"check its link for lost packets, and read its log; it returns by itself"
+		};
+	return (struct explanation){
+		arena_printf(j->a,
+			     "requests to it from %s fail or are slow, so the other masters take "
+			     "its clients",
+			     judge_text(j, verdict, "observers")),
+		"check its link for lost packets, and the way to its port 6443/TCP; "
+		"also " MTU_ADVICE
+	};
+}
+
+/* Returns whether it is unfit. */
+static bool judge_fitness(struct judge *j, const struct value *members, const struct value *m)
+{
+	const char *name = judge_text(j, m, "name");
+	const struct value *verdict = find_verdict(members, name);
+	struct explanation why;
+
+	if (verdict == NULL)
+		return false;
+	why = explain_unfitness(j, verdict);
+	JUDGE(j, MasterUnfit, ERROR, name, why.text, why.advice);
+	return true;
+}
+
 /* Returns whether the member takes part. */
 static bool judge_contact(struct judge *j, const struct value *members, const struct value *m)
 {
@@ -240,7 +291,15 @@ static bool judge_contact(struct judge *j, const struct value *members, const st
 
 	if (is_excluded(m))
 		return false;
-	if (is_down(m))
+	if (value_true(value_get(m, "storeHangs")))
+		JUDGE(j, MasterStalled, ERROR, name,
+		      "its store stands still, probably because its disk does not respond",
+		      "check its disk and dmesg; it then catches up by itself");
+	else if (is_down(m) && !is_seen_by_leader(members, name))
+		report_absence(j, members, m, subject);
+	else if (!value_true(value_get(m, "isolated")) && judge_fitness(j, members, m))
+		return false;
+	else if (is_down(m))
 		report_absence(j, members, m, subject);
 	else if (!value_true(value_get(m, "isolated")))
 		return true;

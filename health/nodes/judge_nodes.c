@@ -110,13 +110,34 @@ static void report_no_master(struct judge *j, const char *name, const struct val
 			"open its way to the masters (6443/TCP), and check 'masters' in its file"));
 }
 
+static bool is_stalled(const struct judge *j, const char *name)
+{
+	VALUE_FOR(m, value_path(j->facts, "status.members"))
+		if (value_list_has(value_get(m, "stalledNodes"), BYTES_STR(name)))
+			return true;
+	return false;
+}
+
+static void report_stalled(struct judge *j, const char *name)
+{
+	BLAME_NODE(
+		j, NodeLost, name,
+		"its agent connects to the masters, but does not get its pods; large packets "
+		"may be lost",
+		"check that the network carries the MTU of its interface ('ping -M do -s SIZE "
+		"MASTER', with the MTU less 28, or 48 for IPv6), and look for refused watches in "
+		"its log");
+}
+
 /* The agent has no session, or its Node has no heartbeat. */
 static void judge_lost(struct judge *j, const char *name, const struct value *m)
 {
 	const char *error = judge_text(j, m, "error"), *other = find_other_address(j, name);
 	const struct cause *cause = cause_of_call(value_get(m, "cause"), error);
 
-	if (value_get(m, "checks") != NULL)
+	if (is_stalled(j, name) && cause != CAUSE(ConnectionRefused))
+		report_stalled(j, name);
+	else if (value_get(m, "checks") != NULL)
 		report_no_master(j, name, m);
 	else if (judge_ended_daemon(j, CHECK_NodeLost, "agent", name))
 		judge_blame(j, "node", name);

@@ -24,7 +24,7 @@
 #include "ctrl/core/manager.h"
 #include "master/control/control_client.h"
 
-#define COMPONENTS_MAX 12
+#define COMPONENTS_MAX 13
 #define DRAIN_MS       1000
 /* The caches of masters that do not lead may be that old. They catch up before they are used. */
 #define FOLLOWER_LAG_MS 500
@@ -71,8 +71,8 @@ static const struct {
 	const struct control_component *controllers[COMPONENTS_MAX];
 } lane_table[] = {
 	{ "control",
-	  { &control_crashes, &control_service, &control_leases, &control_load, &control_token_uses,
-	    &control_rollouts },
+	  { &control_crashes, &control_service, &control_leases, &control_load, &control_fitness,
+	    &control_token_uses, &control_rollouts },
 	  { &control_manager, &control_gc, &control_events, &control_manifests } },
 	{ "sched", { NULL }, { &control_sched } },
 };

@@ -109,6 +109,8 @@ bool control_is_ready_endpoint(struct store *store, const char *address);
 extern const struct control_component control_leases;
 /* control_load.c: reports the number of those sessions to the other masters. */
 extern const struct control_component control_load;
+/* control_fitness.c: finds masters that are unfit to serve, and hands over if this one is. */
+extern const struct control_component control_fitness;
 /* control_events.c: deletes expired Events. */
 extern const struct control_component control_events;
 /* control_manifests.c: applies the files of a directory. */

@@ -5,11 +5,13 @@
  *
  * One watch for each object. After every event, and every CHECK_MS, the stored objects are compared
  * with the desired ones. Every SURVEY_MS the leader looks at its peer links and at the reports of
- * the other masters, which replace the master leases of Kubernetes and need no writes.
+ * the other masters, which replace the master leases of Kubernetes and need no writes. Of those that
+ * are ready, only the fittest are endpoints.
  */
 #include <stdio.h>
 
 #define LOG_COMPONENT "control"
+#include "api/server/fitness/fitness_table.h"
 #include "api/server/session/session_table.h"
 #include "base/log.h"
 #include "api/machinery/codec/codec.h"
@@ -30,6 +32,7 @@ enum endpoint_state { ENDPOINT_ABSENT, ENDPOINT_READY, ENDPOINT_STOPPING };
 struct master_endpoint {
 	uint64_t id, seen_ms;
 	enum endpoint_state state;
+	enum fitness_state fitness;
 	char api_url[sizeof(((struct store_member *)NULL)->api_url)];
 };
 
@@ -123,6 +126,7 @@ static struct master_endpoint survey_member(const struct service *s, const struc
 		return e;
 	strcpy(e.api_url, m->api_url);
 	e.state = judge_connected(s, m);
+	e.fitness = fitness_table_state(session_table_fitness(s->lane->config->sessions), m->name);
 	return e;
 }
 
@@ -142,22 +146,33 @@ static bool survey_members(struct service *s)
 
 		if (i < st.member_count)
 			e = survey_member(s, &st.members[i], &s->members[i]);
-		changed |= e.state != s->members[i].state ||
+		changed |= e.state != s->members[i].state || e.fitness != s->members[i].fitness ||
 			   strcmp(e.api_url, s->members[i].api_url) != 0;
 		s->members[i] = e;
 	}
 	return changed;
 }
 
+static enum fitness_state find_best_fitness(const struct service *s)
+{
+	enum fitness_state best = FITNESS_FAILING;
+
+	for (size_t i = 0; i < MEMBERS_MAX; i++)
+		if (s->members[i].state == ENDPOINT_READY)
+			best = min(best, s->members[i].fitness);
+	return best;
+}
+
 static void add_addresses(const struct service *s, struct arena *a, struct kubernetes_facts *facts)
 {
 	const char **ready = arena_alloc(a, MEMBERS_MAX * sizeof(*ready));
 	const char **stopping = arena_alloc(a, MEMBERS_MAX * sizeof(*stopping));
+	const enum fitness_state best = find_best_fitness(s);
 
 	for (size_t i = 0; i < MEMBERS_MAX; i++) {
 		const struct master_endpoint *e = &s->members[i];
 
-		if (e->state == ENDPOINT_READY)
+		if (e->state == ENDPOINT_READY && e->fitness == best)
 			ready[facts->address_count++] = arena_host(a, address_of_url(e->api_url));
 		else if (e->state == ENDPOINT_STOPPING)
 			stopping[facts->stopping_count++] =

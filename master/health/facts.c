@@ -6,6 +6,7 @@
 #include "master/health/facts.h"
 
 #include "api/machinery/timestamp.h"
+#include "api/server/fitness/fitness_table.h"
 #include "api/server/hold.h"
 #include "api/server/login/login.h"
 #include "api/server/session/session_table.h"
@@ -48,6 +49,33 @@ static struct value list_notes(struct arena *a, struct session_table *sessions)
 	return notes;
 }
 
+static struct value list_unfit(struct arena *a, struct fitness_table *table)
+{
+	struct fitness_verdict verdicts[FITNESS_MASTERS];
+	struct value list = value_list();
+
+	fitness_table_verdicts(table, verdicts);
+	for (const struct fitness_verdict *v = verdicts; v < verdicts + FITNESS_MASTERS; v++)
+		if (v->state != FITNESS_FIT)
+			value_append(a, &list,
+				     OBJECT_OF(a, { "name", value_str(arena_strdup(a, v->master)) },
+					       { "fault", value_str(fitness_fault_name(v->fault)) },
+					       { "observers",
+						 value_str(arena_strdup(a, v->complainers)) }));
+	return list;
+}
+
+static struct value list_stalled_nodes(struct arena *a, struct session_table *sessions)
+{
+	struct value list = value_list();
+	size_t count;
+	const char **names = session_table_stalled(sessions, system_monotonic_ms(), a, &count);
+
+	for (size_t i = 0; i < count; i++)
+		value_append(a, &list, value_str(names[i]));
+	return list;
+}
+
 static struct value list_overdue_backups(struct arena *a, struct store *store)
 {
 	const struct value report = volume_report_make(store, a, system_wall_s());
@@ -66,11 +94,14 @@ struct value health_facts_of_master(struct arena *a, const struct health_sources
 {
 	const struct value report = login_copy(from->login, LOGIN_REPORT, a);
 	const uint64_t now_ms = system_monotonic_ms();
-	struct value member =
-		OBJECT_OF(a, { "disk", describe_disk(a, from->config->dir) },
-			  { "notes", list_notes(a, from->sessions) },
-			  { "denials", refusal_report(a, REFUSAL_OF_ACCOUNT, now_ms) },
-			  { "webhookCalls", refusal_report(a, REFUSAL_OF_WEBHOOK, now_ms) });
+	struct fitness_table *fitness = session_table_fitness(from->sessions);
+	struct value member = OBJECT_OF(
+		a, { "disk", describe_disk(a, from->config->dir) },
+		{ "notes", list_notes(a, from->sessions) }, { "unfit", list_unfit(a, fitness) },
+		{ "storeHangs", value_bool(fitness_table_own(fitness).store_hangs) },
+		{ "stalledNodes", list_stalled_nodes(a, from->sessions) },
+		{ "denials", refusal_report(a, REFUSAL_OF_ACCOUNT, now_ms) },
+		{ "webhookCalls", refusal_report(a, REFUSAL_OF_WEBHOOK, now_ms) });
 
 	value_take(a, &member, &report, "problems");
 	value_take(a, &member, &report, "pending");

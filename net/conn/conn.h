@@ -71,6 +71,9 @@ const struct tls_peer *
 conn_peer(const struct conn *conn);               /* Never NULL; without TLS verified is false. */
 const char *conn_alpn(const struct conn *conn);   /* "" if none. */
 const char *conn_remote(const struct conn *conn); /* "ip:port" for logs. */
+/* The addresses of both ends. False: it is no connection of TCP, or has ended. */
+struct ip;
+bool conn_ips(const struct conn *conn, struct ip *ret_own, struct ip *ret_remote);
 /* The kernel's estimate of the round trip (tcp(7), TCP_INFO); 0: unknown. */
 uint32_t conn_round_trip_us(const struct conn *conn);
 /* Equal for accepted connections from one IPv4 address or one IPv6 /64 network; 0: a Unix socket. */

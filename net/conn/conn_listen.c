@@ -110,6 +110,21 @@ uint64_t conn_source(const struct conn *conn)
 	return conn->source;
 }
 
+bool conn_ips(const struct conn *conn, struct ip *ret_own, struct ip *ret_remote)
+{
+	struct address_socket own = { 0 }, remote = { 0 };
+	int own_len = sizeof(own.v6), remote_len = sizeof(remote.v6);
+
+	if (conn->uv.handle.type != UV_TCP ||
+	    uv_tcp_getsockname(&conn->uv.tcp, &own.any, &own_len) != 0 ||
+	    uv_tcp_getpeername(&conn->uv.tcp, &remote.any, &remote_len) != 0 ||
+	    !ip_from_socket(&own.any, ret_own) || !ip_from_socket(&remote.any, ret_remote))
+		return false;
+	ip_unmap(ret_own);
+	ip_unmap(ret_remote);
+	return true;
+}
+
 static uint64_t source_of(const struct address_socket *remote)
 {
 	const uint8_t *v6 = remote->v6.sin6_addr.s6_addr;

@@ -107,6 +107,8 @@ struct http_server_config {
 	/* Does on_request stream the body of this request instead of collecting it? Then it has no limit.
 	 * NULL = never. */
 	bool (*is_streamed)(void *data, const struct http_exchange *x);
+	/* Whether a new connection is closed at once. NULL = never. */
+	bool (*refuses)(void *data, const struct conn *conn);
 	void *data;
 	int64_t body_bytes_max;     /* a larger content-length gets 413 before the body is read; 0 =
 				       LIMIT_HTTP_BODY_BYTES; -1 = no limit (streams). */
@@ -129,6 +131,10 @@ struct http_server_config {
 struct err *http_server_open(struct loop *loop, const struct http_server_config *config,
 			     struct http_server **ret) MUST_CHECK;
 const char *http_server_address(const struct http_server *s);
+/* Resets the chosen connections, except upgraded ones, and returns their number. */
+size_t http_server_abort_connections(struct http_server *s,
+				     bool (*is_chosen)(void *data, const struct conn *conn),
+				     void *data);
 /* Drains: stops accepting, sends GOAWAY or "connection: close", waits up to grace_ms for active
  * exchanges, then aborts them. closed is called once, last. */
 void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(void *data),

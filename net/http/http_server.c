@@ -414,7 +414,7 @@ static bool on_accept(void *data, struct conn *conn)
 	struct http_server *s = data;
 	struct http_connection *c;
 
-	if (s->draining)
+	if (s->draining || (s->config.refuses != NULL && s->config.refuses(s->config.data, conn)))
 		return false;
 	c = NEW(struct http_connection);
 	c->server = s;
@@ -559,6 +559,23 @@ struct err *http_server_open(struct loop *loop, const struct http_server_config 
 const char *http_server_address(const struct http_server *s)
 {
 	return s->listener == NULL ? "" : listener_address(s->listener);
+}
+
+size_t http_server_abort_connections(struct http_server *s,
+				     bool (*is_chosen)(void *data, const struct conn *conn),
+				     void *data)
+{
+	size_t count = 0;
+
+	LIST_FOR(l, &s->connections) {
+		struct http_connection *c = container_of(l, struct http_connection, link);
+
+		if (c->conn == NULL || c->state == CONNECTION_ENDING || !is_chosen(data, c->conn))
+			continue;
+		http_connection_abort(c);
+		count++;
+	}
+	return count;
 }
 
 static void on_listener_closed(void *data)

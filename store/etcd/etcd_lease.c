@@ -26,6 +26,8 @@ METRIC_COUNTER_L(keepalives, "tripod_etcd_requests_total", "Requests of the etcd
 
 #define LEASE_TTL_MAX_S INT64_C(9000000000) /* as in etcd */
 #define KEEPALIVES_MAX  256
+/* Then the stream ends, in time for its client to keep a lease of a few seconds at another member. */
+#define KEEPALIVE_MS 2000
 
 struct lease_request {
 	struct etcd_server *server;
@@ -373,9 +375,13 @@ static void keepalive_on_message(struct grpc_call *call, const ProtobufCMessage 
 	const Etcdserverpb__LeaseKeepAliveRequest *request =
 		(const Etcdserverpb__LeaseKeepAliveRequest *)message;
 	struct keepalive_stream *s = call->data;
-	struct keepalive *k = NEW(struct keepalive);
+	struct keepalive *k;
 
 	metric_add(&keepalives, 1);
+	if (s == NULL && etcd_of(call)->refuses_streams) {
+		grpc_finish(call, &etcd_err_no_leader);
+		return;
+	}
 	if (s == NULL) {
 		s = NEW(struct keepalive_stream);
 		s->call = call;
@@ -385,11 +391,13 @@ static void keepalive_on_message(struct grpc_call *call, const ProtobufCMessage 
 		call->data = s;
 	}
 	s->under_way++;
+	k = NEW(struct keepalive);
 	k->stream = s;
 	k->revision = store_revision(s->server->store);
 	k->lease_request = (struct store_lease_request){ .type = STORE_LEASE_KEEPALIVE,
 							 .id = request->id,
 							 .loop = call->loop,
+							 .timeout_ms = KEEPALIVE_MS,
 							 .done = on_kept_alive };
 	etcd_hold(s->server);
 	store_lease_submit(s->server->store, &k->lease_request);

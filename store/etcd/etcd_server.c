@@ -192,6 +192,28 @@ const char *etcd_server_address(const struct etcd_server *server)
 	return http_server_address(server->http);
 }
 
+static void end_streams(struct etcd_server *server, struct err *e)
+{
+	struct list *first;
+
+	while ((first = list_first(&server->streams)) != NULL) {
+		struct etcd_stream *stream = container_of(first, struct etcd_stream, link);
+
+		list_remove(first);
+		stream->finish(stream, e);
+	}
+}
+
+void etcd_server_end_streams(struct etcd_server *server)
+{
+	end_streams(server, &etcd_err_no_leader);
+}
+
+void etcd_server_refuse_streams(struct etcd_server *server, bool refuses)
+{
+	server->refuses_streams = refuses;
+}
+
 static void on_http_closed(void *data)
 {
 	struct etcd_server *server = data;
@@ -203,16 +225,9 @@ static void on_http_closed(void *data)
 void etcd_server_close(struct etcd_server *server, uint64_t grace_ms, void (*closed)(void *data),
 		       void *data)
 {
-	struct list *first;
-
 	closing_begin(&server->closing, closed, data);
 	grpc_server_set_health(server->grpc, "", false);
 	/* The listener first, so that no new streams start. */
 	http_server_close(server->http, grace_ms, on_http_closed, server);
-	while ((first = list_first(&server->streams)) != NULL) {
-		struct etcd_stream *stream = container_of(first, struct etcd_stream, link);
-
-		list_remove(first);
-		stream->finish(stream, &etcd_err_stopped);
-	}
+	end_streams(server, &etcd_err_stopped);
 }

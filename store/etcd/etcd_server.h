@@ -45,6 +45,10 @@ struct err *etcd_server_open(struct loop *loop, const struct etcd_server_config 
 			     struct etcd_server **ret) MUST_CHECK;
 /* The address with its actual port. */
 const char *etcd_server_address(const struct etcd_server *server);
+/* Ends watches and keep-alives with "etcdserver: no leader", so that clients try another member. */
+void etcd_server_end_streams(struct etcd_server *server);
+/* While this is set, new ones get that error. */
+void etcd_server_refuse_streams(struct etcd_server *server, bool refuses);
 /*
  * Stops accepting, ends streams with "etcdserver: server stopped", gives unary calls at most
  * grace_ms, and waits for the store's answers (limited by their timeouts). Then closed(data) is

@@ -34,6 +34,7 @@ struct etcd_server {
 
 	struct list streams; /* struct etcd_stream; finished when the server closes. */
 	size_t held;         /* Number of requests held by the store. */
+	bool refuses_streams;
 	bool http_closed;
 	struct closing closing;
 };

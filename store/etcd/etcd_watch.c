@@ -475,6 +475,10 @@ static void on_message(struct grpc_call *call, const ProtobufCMessage *message)
 	const Etcdserverpb__WatchRequest *request = (const Etcdserverpb__WatchRequest *)message;
 	struct stream *s = call->data;
 
+	if (s == NULL && etcd_of(call)->refuses_streams) {
+		grpc_finish(call, &etcd_err_no_leader);
+		return;
+	}
 	if (s == NULL)
 		s = stream_new(call);
 	switch (request->request_union_case) {

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: tells the master whether the machine of another node answers (docs/internals/ctrl/failover.md). */
+/*
+ * wiring: tells the master whether the machine of another node answers (docs/internals/ctrl/failover.md),
+ * and how quickly the masters do (docs/internals/master/fitness.md).
+ */
 #define LOG_COMPONENT "session"
 #include "base/log.h"
 #include "agent/node/session/session_impl.h"
 #include "net/conn/tcp_probe.h"
+#include "net/http/http_trials.h"
 
 /* Further requests get no answer; masters ask other observers too. */
 #define PROBES_MAX 64
@@ -40,4 +44,33 @@ void session_answer_probe(struct session *s, const Tripod__V1__Probe *m)
 		e = send_probe(s, m);
 	if (e != NULL)
 		log_debug("cannot probe a node", LOG_STR("node", m->node), LOG_ERR(e));
+}
+
+static void send_trial(void *data, const char *master, uint32_t ms)
+{
+	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
+	Tripod__V1__Trial trial = TRIPOD__V1__TRIAL__INIT;
+
+	trial.master = (char *)master;
+	trial.ms = ms;
+	m.trial = &trial;
+	session_send_now(data, &m);
+}
+
+static struct err *start_trials(struct session *s, const Tripod__V1__TrialRequest *m)
+{
+	if (s->trials == NULL)
+		TRY(http_trials_open(s->loop, send_trial, s, &s->trials));
+	for (size_t i = 0; i < m->n_master; i++)
+		TRY(http_trials_send(s->trials, m->master[i]->name, m->master[i]->api));
+	return NULL;
+}
+
+void session_try_masters(struct session *s, const Tripod__V1__TrialRequest *m)
+{
+	/* With the fallback server, the masters' addresses may be those of other machines. */
+	scoped_err struct err *e = session_master_address(s) != NULL ? start_trials(s, m) : NULL;
+
+	if (e != NULL)
+		log_debug("cannot try the masters", LOG_ERR(e));
 }

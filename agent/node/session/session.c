@@ -22,6 +22,7 @@
 #include "agent/node/session/session_impl.h"
 #include "agent/node/session/tunnel_client.h"
 #include "net/conn/tcp_probe.h"
+#include "net/http/http_trials.h"
 
 /* Maximum time for the answer to a heartbeat. A machine that is gone is noticed earlier (QUIET_MS); a
  * process that hangs is ended by its watchdog. */
@@ -41,6 +42,8 @@
 /* After a move that failed. Masters do not know that a node cannot reach one of them, and keep
  * asking. */
 #define MOVE_PAUSE_MS (10 * 60 * 1000)
+/* Longer than it takes to leave one paused master. */
+#define STALLED_MS 20000
 
 static const struct sm_state session_states[] = {
 	[SESSION_NEW] = { "new", SM_TO(SESSION_GREETING) | SM_TO(SESSION_CLOSING) },
@@ -124,6 +127,16 @@ void session_send_cancel(struct session *s, uint64_t id)
 	send_message(s, &m);
 }
 
+/*
+ * Where large packets are lost, each link carries a Hello and a heartbeat, and then stalls. The node
+ * would stay Ready without getting a pod. Time without a link does not count.
+ */
+static uint64_t count_unserved_ms(const struct session *s)
+{
+	return s->unserved_ms +
+	       (session_is(s, SESSION_CONNECTED) ? loop_now_ms(s->loop) - s->unserved_from_ms : 0);
+}
+
 static void send_heartbeat(struct session *s)
 {
 	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
@@ -132,6 +145,7 @@ static void send_heartbeat(struct session *s)
 	beat.sequence = ++s->beat_sequence;
 	beat.ready = s->ready;
 	beat.pods = s->pods;
+	beat.stalled = count_unserved_ms(s) >= STALLED_MS;
 	beat.ca = s->ca == NULL ? 0 : atomic_load(s->ca);
 	beat.settings_digest = s->settings_digest;
 	beat.settings_note = s->settings_note ?: beat.settings_note;
@@ -294,6 +308,7 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 			 LOG_STR("node", s->node), LOG_STR("server", s->grpc.server_name));
 	sm_move(&s->sm, SESSION_CONNECTED);
 	s->moves++;
+	s->unserved_from_ms = loop_now_ms(s->loop);
 	s->beat_ms = m->heartbeat_ms != 0 ? min(m->heartbeat_ms, (uint32_t)BEAT_MS) : BEAT_MS;
 	/* The heartbeat of a node that is known to be ready followed the Hello; others send it when
 	 * they become ready (session_report). After that, a random delay distributes the heartbeats
@@ -329,6 +344,18 @@ static void on_answer(struct session *s, const Tripod__V1__Answer *a)
 		session_call_answer(s, o, a);
 }
 
+/* The answer has come through the same stream as the events before it. */
+static void on_heartbeat_answered(struct session *s)
+{
+	s->heartbeat = HEARTBEAT_ANSWERED;
+	if (!session_is(s, SESSION_CONNECTED) || !session_watch_has_pods(s))
+		return;
+	if (count_unserved_ms(s) >= STALLED_MS)
+		loop_timer_start(&s->beat, 0);
+	s->unserved_ms = 0;
+	s->unserved_from_ms = loop_now_ms(s->loop);
+}
+
 static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 {
 	struct session *s = data;
@@ -339,7 +366,7 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 		on_welcome(s, m->welcome);
 	if (m->heartbeat != NULL) {
 		if (m->heartbeat->sequence == s->beat_sequence)
-			s->heartbeat = HEARTBEAT_ANSWERED;
+			on_heartbeat_answered(s);
 		if (m->heartbeat->order != 0 && s->on_order != NULL)
 			s->on_order(s->data, m->heartbeat->order);
 		if (!update_view(s, m->heartbeat->view))
@@ -349,6 +376,8 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 	}
 	if (m->probe != NULL)
 		session_answer_probe(s, m->probe);
+	if (m->trial != NULL)
+		session_try_masters(s, m->trial);
 	if (m->barrier != NULL && s->on_barrier != NULL)
 		s->on_barrier(s->data, m->barrier->wanted, m->barrier->applied);
 	if (m->answer != NULL && session_is(s, SESSION_CONNECTED))
@@ -393,12 +422,22 @@ static void free_session(void *session)
 	fallback_close(fallback, closing.closed, closing.data);
 }
 
-static void finish_close(struct session *s)
+static void close_tunnels(void *session)
 {
+	struct session *s = session;
+
 	if (s->tunnels != NULL)
 		tunnel_client_close(s->tunnels, free_session, s);
 	else
 		free_session(s);
+}
+
+static void finish_close(struct session *s)
+{
+	if (s->trials != NULL)
+		http_trials_close(s->trials, close_tunnels, s);
+	else
+		close_tunnels(s);
 }
 
 static void on_down(void *data, const struct err *e)
@@ -408,6 +447,7 @@ static void on_down(void *data, const struct err *e)
 	struct list lost;
 	uint64_t wait;
 
+	s->unserved_ms = count_unserved_ms(s);
 	s->link = NULL;
 	s->blocked = s->usage_sent = false;
 	s->heartbeat = HEARTBEAT_ANSWERED;

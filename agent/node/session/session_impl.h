@@ -92,7 +92,10 @@ struct session {
 	/* Hash of the names in the last Usage on this link. */
 	uint64_t usage_names;
 	bool usage_sent;
-	struct tcp_probes *probes; /* NULL until a master asks for one. */
+	struct tcp_probes *probes;  /* NULL until a master asks for one. */
+	struct http_trials *trials; /* The same. */
+	/* The time on earlier links since the node last had its pods, and when that goes on counting. */
+	uint64_t unserved_ms, unserved_from_ms;
 	/* State of the requests. */
 	uint64_t last_id;    /* Never reused on another link, so that late answers cannot be
 			  * confused. */
@@ -123,6 +126,7 @@ void session_send_now(struct session *s, const Tripod__V1__AgentMessage *m);
 
 /* observer.c */
 void session_answer_probe(struct session *s, const Tripod__V1__Probe *m);
+void session_try_masters(struct session *s, const Tripod__V1__TrialRequest *m);
 
 /* calls.c */
 void session_call(struct client *c, struct client_call *call);
@@ -143,6 +147,8 @@ void session_unwatch(struct client *c, struct client_watch *watch);
 void session_watch_send(struct session *s, struct outgoing *o);
 void session_watch_answer(struct session *s, struct outgoing *o, const Tripod__V1__Answer *a);
 void session_watch_lost(struct session *s, struct outgoing *o);
+/* Whether the node's pods are listed, and their watch is open on this link. Also if nobody watches them. */
+bool session_watch_has_pods(const struct session *s);
 void session_keep(struct client *c, void *owner);
 void session_release(struct client *c, void *owner);
 

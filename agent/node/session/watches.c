@@ -366,6 +366,19 @@ void session_watch_lost(struct session *s, struct outgoing *o)
 	queue_request(w);
 }
 
+bool session_watch_has_pods(const struct session *s)
+{
+	LIST_FOR(l, &s->watches) {
+		const struct watch *w = container_of(l, struct watch, link);
+
+		if (strcmp(w->watch->target.resource, "pods") == 0 &&
+		    bytes_has_prefix(BYTES_STR(w->watch->field_selector ?: ""),
+				     BYTES_STR("spec.nodeName=")))
+			return w->status == 200 && w->synced;
+	}
+	return true;
+}
+
 /* ---- Client interface ---- */
 
 static void send_watch(struct client *client, struct client_watch *watch)

@@ -16,6 +16,7 @@
 
 #include "api/server/auth/auth.h"
 #include "api/server/auth/removed.h"
+#include "api/server/fitness/fitness_table.h"
 #include "api/server/hold.h"
 #include "api/server/orders/orders.h"
 #include "api/server/server_impl.h"
@@ -37,6 +38,8 @@ METRIC_GAUGE(sessions, "tripod_agent_sessions", "Sessions of agents");
 #define RENEWED_S      (60 * DAY_S) /* So long before its end, a certificate should have a successor. */
 #define MASTERS_MAX    ARRAY_SIZE(((struct store_status *)NULL)->members)
 
+#define TRIALS_MAX (3 * MASTERS_MAX) /* Rounds overlap. */
+
 static char *text_or_empty(const char *text)
 {
 	return (char *)(text != NULL ? text : "");
@@ -46,6 +49,14 @@ static char *text_or_empty(const char *text)
 static bool hangs_beside_others(const struct store_status *st)
 {
 	return progress_is_stalled() && store_master_count(st) > 1;
+}
+
+static Tripod__V1__Master *describe_master(const struct store_member *from, Tripod__V1__Master *to)
+{
+	tripod__v1__master__init(to);
+	to->name = (char *)from->name;
+	to->api = (char *)from->api_url;
+	return to;
 }
 
 /* Describes the cluster as this master sees it. Strings are borrowed from st. */
@@ -62,14 +73,9 @@ static void fill_view(const struct session *s, const struct store_status *st,
 						   loop_now_ms(s->call->loop));
 	view->ca = s->server->config.keys == NULL ? 0 : atomic_load(&s->server->config.keys->ca);
 	view->master = list;
-	for (size_t i = 0; i < st->member_count; i++) {
-		if (st->members[i].witness)
-			continue;
-		tripod__v1__master__init(&masters[i]);
-		masters[i].name = (char *)st->members[i].name;
-		masters[i].api = (char *)st->members[i].api_url;
-		list[view->n_master++] = &masters[i];
-	}
+	for (size_t i = 0; i < st->member_count; i++)
+		if (!st->members[i].witness)
+			list[view->n_master++] = describe_master(&st->members[i], &masters[i]);
 }
 
 void session_send(struct session *s, const Tripod__V1__MasterMessage *m)
@@ -156,6 +162,40 @@ static void handle_probe_result(struct session *s, const Tripod__V1__ProbeResult
 	report.probe_result = &result;
 	probe_reports_publish(session_table_probe_reports(s->server->config.sessions),
 			      s->server->config.store, &report);
+}
+
+static void ask_for_trials(struct session_entry *e)
+{
+	struct session *s = container_of(e, struct session, entry);
+	Tripod__V1__MasterMessage m = TRIPOD__V1__MASTER_MESSAGE__INIT;
+	Tripod__V1__TrialRequest request = TRIPOD__V1__TRIAL_REQUEST__INIT;
+	Tripod__V1__Master masters[MASTERS_MAX], *list[MASTERS_MAX];
+	struct store_status st;
+
+	if (s->blocked)
+		return;
+	store_status_get(s->server->config.store, &st);
+	request.master = list;
+	for (size_t i = 0; i < st.member_count; i++)
+		if (!st.members[i].witness && st.members[i].reachable)
+			list[request.n_master++] = describe_master(&st.members[i], &masters[i]);
+	s->trials = min(s->trials + request.n_master, TRIALS_MAX);
+	m.trial = &request;
+	session_send(s, &m);
+}
+
+/* With the same limits as the results of probes. */
+static void handle_trial(struct session *s, const Tripod__V1__Trial *m)
+{
+	scoped_arena a = { 0 };
+
+	if (s->trials == 0)
+		return;
+	s->trials--;
+	fitness_table_add_trial(session_table_fitness(s->server->config.sessions),
+				&(struct fitness_trial){ s->node, arena_host(&a, s->entry.address),
+							 false, m->master, m->ms },
+				loop_now_ms(s->call->loop));
 }
 
 /* ---- the barrier ---- */
@@ -264,6 +304,7 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 		.loop = s->call->loop,
 		.send_masters = send_masters,
 		.send_probe = send_probe,
+		.ask_for_trials = ask_for_trials,
 		.send_barrier = send_barrier,
 	};
 	session_table_add(s->server->config.sessions, &s->entry);
@@ -312,6 +353,7 @@ static void handle_heartbeat(struct session *s, const Tripod__V1__Heartbeat *m)
 	/* The first heartbeat comes with the Hello, before the agent has resumed its watches. */
 	if (s->entry.heard)
 		session_table_take_move(table, loop_now_ms(s->call->loop), move_to);
+	session_table_note_stalled(table, &s->entry, m->stalled, loop_now_ms(s->call->loop));
 	session_table_report(table, &s->entry, m->ready, m->pods, m->ca,
 			     loop_now_ms(s->call->loop));
 	session_table_report_settings(table, &s->entry, m->settings_digest,
@@ -339,6 +381,8 @@ static struct err *handle_message(struct session *s, const Tripod__V1__AgentMess
 		return handle_usage(s, m->usage);
 	if (m->heartbeat != NULL)
 		handle_heartbeat(s, m->heartbeat);
+	if (m->trial != NULL)
+		handle_trial(s, m->trial);
 	if (m->probe_result != NULL)
 		handle_probe_result(s, m->probe_result);
 	if (m->barrier != NULL)

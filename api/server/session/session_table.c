@@ -9,11 +9,20 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "api/server/fitness/fitness_table.h"
 #include "api/server/session/probe_reports.h"
 #include "api/server/session/tunnels.h"
 #include "api/server/usage/usage.h"
 #include "base/map.h"
 #include "store/store.h"
+
+#define STALLED_MAX 16
+#define STALLED_MS  60000 /* Their sessions are short, and move from master to master. */
+
+struct stalled_node {
+	char *name; /* NULL = an unused place. */
+	uint64_t until_ms;
+};
 
 struct session_table {
 	pthread_mutex_t lock;
@@ -30,6 +39,9 @@ struct session_table {
 	struct tunnels *tunnels;
 	struct session_balance balance;
 	struct presence_table presence;
+	struct fitness_table *fitness;
+	uint64_t trial_rank; /* The highest. */
+	struct stalled_node stalled[STALLED_MAX];
 	struct barrier barrier;
 	bool barrier_changed; /* Since session_table_advance_barrier. */
 	bool is_stopping;     /* This master. */
@@ -47,6 +59,8 @@ struct session_table {
 #define NOTE_MAX      500
 #define OBSERVERS     2   /* Agents of other nodes that each master asks. */
 #define OVERDUE_MS    500 /* After the interval of heartbeats. */
+
+#define NEW_SILENCE_MS 5000
 
 #define QUICK_SESSIONS 32
 #define QUICK_BEAT_MS  1000
@@ -70,6 +84,7 @@ struct session_table *session_table_new(uint32_t node_grace_ms)
 	t->usage = usage_table_new();
 	t->probe_reports = probe_reports_new();
 	t->tunnels = tunnels_new();
+	t->fitness = fitness_table_new();
 	return t;
 }
 
@@ -82,6 +97,9 @@ void session_table_free(struct session_table *t)
 	usage_table_free(t->usage);
 	probe_reports_free(t->probe_reports);
 	tunnels_free(t->tunnels);
+	fitness_table_free(t->fitness);
+	for (size_t i = 0; i < STALLED_MAX; i++)
+		free(t->stalled[i].name);
 	free(t);
 }
 
@@ -107,8 +125,10 @@ void session_table_add(struct session_table *t, struct session_entry *e)
 	pthread_mutex_lock(&t->lock);
 	list_push_back(&t->entries, &e->link);
 	t->count++;
+	e->trial_rank = ++t->trial_rank;
 	barrier_add_node(&t->barrier);
 	pthread_mutex_unlock(&t->lock);
+	fitness_table_hint(t->fitness); /* The agent may have fled from another master. */
 }
 
 void session_table_remove(struct session_table *t, struct session_entry *e)
@@ -199,6 +219,7 @@ void session_table_pack_load(struct session_table *t, const char *master, uint32
 {
 	Tripod__V1__MasterReport m = TRIPOD__V1__MASTER_REPORT__INIT;
 	Tripod__V1__MasterLoad load = TRIPOD__V1__MASTER_LOAD__INIT;
+	scoped_arena a = { 0 };
 	size_t len;
 
 	pthread_mutex_lock(&t->lock);
@@ -209,6 +230,7 @@ void session_table_pack_load(struct session_table *t, const char *master, uint32
 	load.masters = masters;
 	load.interim = is_interim;
 	load.valid_ms = load.stopping ? STOPPING_MS : PRESENCE_REPORTS * PRESENCE_REPORT_MS;
+	fitness_table_report(t->fitness, &a, &load);
 	m.load = &load;
 	len = tripod__v1__master_report__get_packed_size(&m);
 	tripod__v1__master_report__pack(&m, buf_reserve(out, len));
@@ -221,11 +243,13 @@ static void note_load(struct session_table *t, const Tripod__V1__MasterLoad *m, 
 					   .sessions = m->sessions,
 					   .masters = m->masters };
 	struct master_presence reported = { m->stopping ? PRESENCE_STOPPING : PRESENCE_READY };
+	const bool is_fit = fitness_table_state(t->fitness, m->master) == FITNESS_FIT;
 
+	fitness_table_receive(t->fitness, m, now_ms);
 	pthread_mutex_lock(&t->lock);
 	reported.valid_ms = m->valid_ms ?: PRESENCE_REPORTS * t->pace.beat_ms;
 	presence_note(&t->presence, m->master, reported, now_ms);
-	if (!m->stopping && !m->interim)
+	if (!m->stopping && !m->interim && is_fit)
 		session_balance_note(&t->balance, t->count, &load, now_ms, t->pace.beat_ms);
 	pthread_mutex_unlock(&t->lock);
 }
@@ -292,7 +316,7 @@ void session_table_report(struct session_table *t, struct session_entry *e, bool
 	e->ready = ready;
 	e->pods = pods;
 	e->ca = ca;
-	e->beaten = true;
+	e->beaten |= !e->is_stalled;
 	e->heard_ms = now_ms;
 	e->overdue = false;
 	if (!e->heard && t->loop != NULL && !t->posted) {
@@ -301,6 +325,48 @@ void session_table_report(struct session_table *t, struct session_entry *e, bool
 	}
 	e->heard = true;
 	pthread_mutex_unlock(&t->lock);
+}
+
+/* The node's place, or else the one that ends first. */
+static struct stalled_node *find_stalled(struct session_table *t, const char *name)
+{
+	struct stalled_node *oldest = t->stalled;
+
+	for (struct stalled_node *n = t->stalled; n < t->stalled + STALLED_MAX; n++) {
+		if (n->name != NULL && strcmp(n->name, name) == 0)
+			return n;
+		if (n->until_ms < oldest->until_ms)
+			oldest = n;
+	}
+	return oldest;
+}
+
+void session_table_note_stalled(struct session_table *t, struct session_entry *e, bool is_stalled,
+				uint64_t now_ms)
+{
+	pthread_mutex_lock(&t->lock);
+	e->is_stalled = is_stalled;
+	if (is_stalled) {
+		struct stalled_node *n = find_stalled(t, e->name);
+
+		free(n->name);
+		*n = (struct stalled_node){ mem_strdup(e->name), now_ms + STALLED_MS };
+	}
+	pthread_mutex_unlock(&t->lock);
+}
+
+const char **session_table_stalled(struct session_table *t, uint64_t now_ms, struct arena *a,
+				   size_t *ret_count)
+{
+	const char **names = arena_alloc(a, STALLED_MAX * sizeof(*names));
+
+	*ret_count = 0;
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < STALLED_MAX; i++)
+		if (now_ms < t->stalled[i].until_ms)
+			names[(*ret_count)++] = arena_strdup(a, t->stalled[i].name);
+	pthread_mutex_unlock(&t->lock);
+	return names;
 }
 
 void session_table_set_settings(struct session_table *t, const char *json)
@@ -534,6 +600,60 @@ void session_table_advance_barrier(struct session_table *t, struct store *store,
 		broadcast_barrier(store, own, due);
 }
 
+/* ---- trials ---- */
+
+struct fitness_table *session_table_fitness(const struct session_table *t)
+{
+	return t->fitness;
+}
+
+static void ask_for_trials(struct session_table *t, struct session_entry *e)
+{
+	bool is_due;
+
+	pthread_mutex_lock(&t->lock);
+	is_due = e->is_trial_due;
+	e->is_trial_due = false;
+	pthread_mutex_unlock(&t->lock);
+	if (is_due)
+		e->ask_for_trials(e);
+}
+
+/* Of the sessions below a rank, that with the highest or the lowest; NULL: there is none. */
+static struct session_entry *find_by_rank(struct session_table *t, uint64_t below, bool lowest)
+{
+	struct session_entry *found = NULL;
+
+	LIST_FOR(l, &t->entries) {
+		struct session_entry *e = container_of(l, struct session_entry, link);
+
+		if (e->trial_rank < below &&
+		    (found == NULL || (e->trial_rank < found->trial_rank) == lowest))
+			found = e;
+	}
+	return found;
+}
+
+size_t session_table_ask_for_trials(struct session_table *t, bool is_calm)
+{
+	uint64_t below = UINT64_MAX;
+	size_t count;
+
+	pthread_mutex_lock(&t->lock);
+	count = min(t->count, (size_t)(is_calm ? 1 : FITNESS_AGENTS));
+	if (is_calm && count > 0)
+		find_by_rank(t, below, true)->trial_rank = ++t->trial_rank;
+	for (size_t i = 0; i < count; i++) {
+		struct session_entry *e = find_by_rank(t, below, false);
+
+		e->is_trial_due = true;
+		below = e->trial_rank;
+	}
+	post_notices(t, ask_for_trials);
+	pthread_mutex_unlock(&t->lock);
+	return count;
+}
+
 /* ---- observers ---- */
 
 struct probe_reports *session_table_probe_reports(const struct session_table *t)
@@ -596,6 +716,8 @@ bool session_table_probe(struct session_table *t, const Tripod__V1__Probe *probe
 	bool heard = false;
 	size_t place;
 
+	if (probe->silent_ms < NEW_SILENCE_MS) /* It may be the leader that is cut off. */
+		fitness_table_hint(t->fitness);
 	pthread_mutex_lock(&t->lock);
 	place = t->count == 0 ? 0 : random % t->count;
 	LIST_FOR(l, &t->entries) {

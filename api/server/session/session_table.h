@@ -23,13 +23,17 @@ struct session_entry {
 	bool beaten;              /* A heartbeat came since the last session_table_take_beaten. */
 	bool heard;               /* A heartbeat has ever come. */
 	uint64_t heard_ms;        /* When the last one came; monotonic. */
+	bool is_stalled;          /* By the last heartbeat. */
 	bool overdue;             /* session_table_take_overdue has returned it since. */
 	struct barrier_node barrier;
+	uint64_t trial_rank; /* The agents with the highest are asked for trials. */
+	bool is_trial_due;
 	/* The session's loop, on which the next ones are called. NULL: they are never called. */
 	struct loop *loop;
 	void (*send_masters)(struct session_entry *e);
 	void (*send_probe)(struct session_entry *e, const Tripod__V1__Probe *probe);
 	void (*send_barrier)(struct session_entry *e, const Tripod__V1__Barrier *m);
+	void (*ask_for_trials)(struct session_entry *e);
 };
 
 /* Intervals of heartbeats and Lease renewals, derived from the time after which a silent node is
@@ -39,6 +43,7 @@ struct session_pace {
 };
 
 struct session_table;
+struct fitness_table;
 struct probe_reports;
 struct tunnels;
 struct usage_table;
@@ -61,6 +66,12 @@ void session_table_add(struct session_table *t, struct session_entry *e);
 void session_table_remove(struct session_table *t, struct session_entry *e);
 void session_table_report(struct session_table *t, struct session_entry *e, bool ready,
 			  uint32_t pods, uint64_t ca, uint64_t now_ms);
+/* Heartbeat.stalled, before session_table_report. Such a heartbeat renews no Lease. */
+void session_table_note_stalled(struct session_table *t, struct session_entry *e, bool is_stalled,
+				uint64_t now_ms);
+/* Names of some nodes that have sent such a heartbeat lately, in the arena. */
+const char **session_table_stalled(struct session_table *t, uint64_t now_ms, struct arena *a,
+				   size_t *ret_count);
 /*
  * If `digest` is new, every session soon sends the list of masters. An agent that learned of a new
  * master only with its next heartbeat would be cut off if its own master died before that.
@@ -109,6 +120,16 @@ const char **session_table_take_beaten(struct session_table *t, struct arena *a,
  * afterwards. */
 void session_table_watch(struct session_table *t, struct loop *loop, void (*on_first)(void *data),
 			 void *data);
+
+/* ---- trials (docs/internals/master/fitness.md) ---- */
+
+struct fitness_table *
+session_table_fitness(const struct session_table *t); /* Belongs to the table. */
+/*
+ * Asks up to FITNESS_AGENTS agents to try the masters, and returns their number. A calm round asks only
+ * the one that has waited longest, which then takes part in the next full rounds. So do new sessions.
+ */
+size_t session_table_ask_for_trials(struct session_table *t, bool is_calm);
 
 /* ---- observers (docs/internals/ctrl/failover.md) ---- */
 

@@ -172,8 +172,11 @@ static bool fake_send(struct link *l, const Tripod__V1__AgentMessage *m)
 	}
 	if (m->cancel != NULL)
 		fake_record(f, "cancel %llu", (unsigned long long)m->cancel->id);
-	if (m->heartbeat != NULL)
+	if (m->heartbeat != NULL) {
 		fake_record(f, "beat %llu", (unsigned long long)m->heartbeat->sequence);
+		f->last_beat = m->heartbeat->sequence;
+		f->is_stalled = m->heartbeat->stalled;
+	}
 	if (m->usage != NULL)
 		fake_record(f, "usage of %zu, %zu named", m->usage->n_container_cpu_nano,
 			    m->usage->n_container);

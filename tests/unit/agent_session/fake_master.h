@@ -24,6 +24,8 @@ struct fake {
 	uint64_t silent_since_ms; /* Of the master's machine; 0 = it answers. */
 	uint32_t round_trip_ms, without_data_ms;
 	uint32_t heartbeat_ms; /* In the Welcome. */
+	uint64_t last_beat;
+	bool is_stalled; /* By that heartbeat. */
 	bool closed;
 	bool lively; /* Sends Welcome and answers heartbeats automatically. */
 };

@@ -80,6 +80,44 @@ static void send_one(struct fake *f, const char *type, const char *name, int64_t
 	fake_answer(f, f->last_id, 0, buf_bytes(&out), false);
 }
 
+static void answer_beats(struct fake *f, unsigned seconds)
+{
+	while (seconds-- > 0) {
+		fake_beat(f, f->last_beat, true);
+		fake_run(f, 1000);
+	}
+}
+
+TEST(watch, heartbeats_say_when_links_bring_no_pods)
+{
+	struct fake f;
+	struct test_watch t;
+
+	fake_open(&f, 2);
+	session_report(f.session, true, 0);
+	fake_welcome(&f, true);
+	start_test(&f, &t);
+	send_list(&f);
+	answer_beats(&f, 60);
+	fake_down(&f);
+	fake_run(&f, 120000); /* No master answers. */
+	while (f.link == NULL)
+		fake_run(&f, 100);
+	CHECK(!f.is_stalled);
+	for (size_t i = 0; i < 6; i++) {
+		fake_welcome(&f, true);
+		answer_beats(&f, 4);
+		fake_down(&f);
+		fake_run(&f, 300);
+	}
+	CHECK(f.is_stalled);
+	fake_welcome(&f, true);
+	fake_answer(&f, f.last_id, 200, BYTES_STR(""), false);
+	answer_beats(&f, 1);
+	CHECK(!f.is_stalled);
+	finish_test(&t);
+}
+
 TEST(watch, lists_then_follows_and_resumes_at_the_last_revision)
 {
 	struct fake f;

@@ -83,6 +83,25 @@ TEST(health, blames_the_peer_port_if_the_leader_misses_a_running_master)
 #define LED(unseen, other)                                                                         \
 	"status: {hasLeader: true, members: [" ASKED("a", "role: leader, unseen: [" unseen "]")    \
 		ASKED("b", other) "]}"
+#define UNFIT(fault) "unfit: [{name: b, fault: " fault ", observers: node n}]"
+#define JUDGED(leader, other)                                                                      \
+	"status: {hasLeader: true, members: [" ASKED("a", "role: leader, term: 2, " leader)        \
+		ASKED("b", other) "]}"
+
+TEST(health, names_the_master_that_the_leader_finds_unfit)
+{
+	static const struct health_case cases[] = {
+		{ JUDGED(UNFIT("unanswered"), ""), "error master b",
+		  "from node n fail or are slow" },
+		{ JUDGED(UNFIT("starved"), "role: down"), "error master b", "seldom gets a CPU" },
+		{ JUDGED(UNFIT("flapping"), ""), "error master b", "keeps losing contact" },
+		{ JUDGED("", "unfit: [{name: a, fault: flapping}]"), "" },
+		{ JUDGED("", "role: leader, term: 1, storeHangs: true"), "error master b", "disk" },
+	};
+
+	health_cases_check(cases, ARRAY_SIZE(cases));
+}
+
 #define LEADERLESS(other) "status: {members: [" ASKED("a", "") ASKED("b", other) "]}"
 
 TEST(health, suspects_the_mtu_between_connected_masters)
