@@ -55,7 +55,8 @@ static enum election_rank rank_service(const struct service *row, uint8_t ip_len
 			if (is_serving(e) && e->local)
 				return ELECTION_PREFERRED;
 			if (is_serving(e) && !row->spec->external_local && !needs_proxy)
-				rank = ELECTION_POSSIBLE;
+				rank = max(rank,
+					   e->avoided ? ELECTION_LAST_RESORT : ELECTION_POSSIBLE);
 		}
 	}
 	return rank;

@@ -109,6 +109,24 @@ TEST(balancer_addresses, ranks_of_this_node)
 	}
 }
 
+TEST(balancer_addresses, a_node_that_reaches_no_endpoint_is_the_last_resort)
+{
+	struct election_address *list;
+	struct proxy_world w;
+	struct cidr pods;
+
+	CHECK(cidr_parse_network(BYTES_STR("10.244.0.0/16"), &pods));
+	proxy_world_init(&w, "10.96.0.10");
+	w.services.node = "this";
+	proxy_world_put(&w, SERVICE("a", "10.0.1.1", "Cluster"));
+	proxy_world_put_slice(&w, SLICE("a", "other", "true"));
+	CHECK(services_set_avoided(&w.services, &pods, 1));
+	balancer_addresses(&w.services, &(struct balancer_node){ 0 }, &w.arena, &list);
+	CHECK_INT(list[0].rank, ELECTION_LAST_RESORT);
+	proxy_world_step(&w);
+	proxy_world_deinit(&w);
+}
+
 TEST(balancer_addresses, a_node_without_a_master_is_the_last_resort)
 {
 	const struct balancer_node node = { .lacks_master = true };
