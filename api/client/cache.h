@@ -55,6 +55,7 @@ struct cache_row {
 	/* Pods only. */
 	const char *node; /* spec.nodeName; "" if not bound. */
 	enum pod_phase phase;
+	bool unreachable; /* Nodes only: the condition Unreachable is True. */
 	/*
 	 * Pods and Nodes: the condition Ready. PersistentVolumes: phase Available.
 	 * PersistentVolumeClaims: phase Bound.

@@ -14,13 +14,14 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/wire_scan.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/node_unreachable.h"
 
 /* Views of the fields. */
 struct parts {
 	struct metadata meta;
 	struct bytes node, phase;
 	int64_t ready_since_s;
-	bool ready;
+	bool ready, unreachable;
 };
 
 static int64_t time_seconds(struct bytes b)
@@ -49,6 +50,8 @@ static void read_condition(struct bytes b, struct parts *p)
 		else if (f.number == 4)
 			since = f.payload;
 	}
+	if (bytes_eq_str(type, NODE_UNREACHABLE))
+		p->unreachable = bytes_eq_str(status, "True");
 	if (!bytes_eq_str(type, "Ready"))
 		return;
 	p->ready = bytes_eq_str(status, "True");
@@ -190,6 +193,7 @@ struct cache_row *cache_row_new(const char *ns, const char *name, struct bytes o
 	row->has_finalizers = p.meta.has_finalizers;
 	row->phase = parse_phase(p.phase);
 	row->ready = p.ready;
+	row->unreachable = p.unreachable;
 	row->ready_since_s = p.ready_since_s;
 	list_init(&row->ns_link);
 	list_init(&row->node_link);

@@ -44,9 +44,17 @@ static bool has_own_data(struct reconcile *rc, const struct value *pod)
 	return false;
 }
 
-/* Unix time. A toleration holds, unless it is the one that every Pod gets whose template has none. */
+static int64_t began_s(const struct value *condition)
+{
+	return condition_seconds(value_get(condition, "lastTransitionTime"));
+}
+
+/*
+ * Unix time. A toleration holds, unless it is the one that every Pod gets whose template has none.
+ * It counts from MachineLost, since the time of the condition changes with its reason.
+ */
 static int64_t tolerated_until(struct arena *a, const struct value *pod,
-			       const struct value *pod_template, int64_t lost_s)
+			       const struct value *pod_template, const struct value *loss)
 {
 	const struct value *toleration = pod_unreachable_toleration(a, pod, TAINT_NO_EXECUTE),
 			   *seconds = value_get(toleration, "tolerationSeconds");
@@ -57,19 +65,28 @@ static int64_t tolerated_until(struct arena *a, const struct value *pod,
 	    (value_integer(seconds) == DEFAULT_TOLERATION_S &&
 	     pod_unreachable_toleration(a, pod_template, TAINT_NO_EXECUTE) == NULL))
 		return 0;
-	return condition_later(lost_s, seconds);
+	return value_is(value_get(loss, "reason"), NODE_MACHINE_LOST)
+		       ? condition_later(began_s(loss), seconds)
+		       : NEVER;
 }
 
-/* A machine that boots answers before its agent runs, and its Pods have ended. So it counts as lost until that reports. */
-static int64_t lost_since(const struct value *node)
+/*
+ * The condition of the Node because of which its Pods are replaced; NULL: none.
+ * A machine that boots answers before its agent runs, and its Pods have ended. So it counts as lost until that reports.
+ */
+static const struct value *find_loss(const struct value *node)
 {
-	const struct value *c = node_machine_is_lost(node)
-					? node_unreachable(node)
-					: condition_find(value_get(node, "status"), "Ready");
+	const struct value *c = node_unreachable(node);
 
-	return value_is(value_get(c, "reason"), NODE_MACHINE_LOST)
-		       ? condition_seconds(value_get(c, "lastTransitionTime"))
-		       : NEVER;
+	if (c != NULL && !value_is(value_get(c, "reason"), NODE_AWAITED))
+		return c;
+	c = condition_find(value_get(node, "status"), "Ready");
+	return value_is(value_get(c, "reason"), NODE_MACHINE_LOST) ? c : NULL;
+}
+
+static bool is_sound(const struct cache_row *node)
+{
+	return node == NULL || (node->ready && !node->unreachable);
 }
 
 /* The two strategies by which users say that they want no further Pod. */
@@ -93,21 +110,20 @@ static int64_t replacement_time(struct reconcile *rc, const struct cache_row *ro
 {
 	const struct cache_row *node =
 		row->ready ? NULL : cache_get(reconcile_kind(rc, KIND_NODE), "", row->node);
-	const struct value *object = node == NULL || node->ready ? NULL : cache_read(scratch, node),
+	const struct value *loss = is_sound(node) ? NULL : find_loss(cache_read(scratch, node)),
 			   *pod;
-	int64_t lost_s = lost_since(object);
 
-	if (lost_s == NEVER)
+	if (loss == NULL)
 		return NEVER;
 	pod = cache_read(scratch, row);
 	/* The replacement would come to the same node, as a Pod did that was created after the loss. */
-	if (pod == NULL || row->created_s >= lost_s ||
+	if (pod == NULL || row->created_s >= began_s(loss) ||
 	    !value_empty(value_path(pod_template, "spec.nodeName")) ||
 	    pod_unreachable_toleration(scratch, pod, TAINT_NO_SCHEDULE) != NULL)
 		return NEVER;
 	if (has_own_data(rc, pod) || fencing_is_requested(pod))
 		return NEVER;
-	return tolerated_until(scratch, pod, pod_template, lost_s);
+	return tolerated_until(scratch, pod, pod_template, loss);
 }
 
 struct claims lost_pods_take(struct reconcile *rc, const struct cache_row *owner,
@@ -143,7 +159,7 @@ void lost_pods_enqueue(struct enqueue *e, enum controller_kind kind, const struc
 {
 	struct cache_cursor at;
 
-	if (old == NULL || (old->ready && (node == NULL || node->ready)))
+	if (old == NULL || (is_sound(old) && is_sound(node)))
 		return;
 	for (const struct cache_row *p = cache_on_node(e->kinds[KIND_POD], old->name, &at);
 	     p != NULL; p = cache_next(&at))

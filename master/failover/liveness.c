@@ -47,8 +47,9 @@ static void conclude(struct liveness *l, const struct liveness_view *view)
 	if (must_answer && l->waiting_ms != 0 && view->now_ms - l->waiting_ms >= LIVENESS_TICK_MS)
 		l->state = LIVENESS_SUSPECT;
 	else if (l->state == LIVENESS_SUSPECT && agreed && l->misses >= LIVENESS_SILENT_MISSES)
-		l->state = LIVENESS_SILENT;
-	else if (l->state == LIVENESS_SILENT && agreed && l->misses >= lost_misses)
+		l->state = l->recalled || liveness_too_many_missing(view) ? LIVENESS_AWAITED
+									  : LIVENESS_SILENT;
+	else if (l->state >= LIVENESS_AWAITED && agreed && l->misses >= lost_misses)
 		l->state = LIVENESS_LOST;
 }
 
@@ -82,7 +83,7 @@ struct liveness_actions liveness_tick(struct liveness *l, const struct liveness_
 	l->probed_ms = view->now_ms;
 	if (l->waiting_ms == 0)
 		l->waiting_ms = view->now_ms;
-	if ((l->state == LIVENESS_SUSPECT || l->state == LIVENESS_SILENT) &&
+	if (liveness_is_missing(l) && l->state != LIVENESS_LOST &&
 	    view->now_ms - l->asked_ms >= ASK_MS) {
 		actions.ask_observers = true;
 		l->asked_ms = view->now_ms;
@@ -120,7 +121,7 @@ void liveness_add_own(struct liveness *l, bool answered, uint64_t now_ms)
 
 void liveness_add_unknown(struct liveness *l)
 {
-	if (l->state < LIVENESS_SILENT)
+	if (l->state < LIVENESS_AWAITED)
 		set_alive(l, LIVENESS_UNPROVEN);
 }
 

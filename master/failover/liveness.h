@@ -2,7 +2,8 @@
 /*
  * What a master knows about the machine of one node, and what it concludes (docs/internals/ctrl/failover.md). Pure.
  *
- *   UNPROVEN -> ANSWERING -> SUSPECT -> SILENT -> LOST      any sign of life: back to ANSWERING
+ *   UNPROVEN -> ANSWERING -> SUSPECT -> SILENT --> LOST      any sign of life: back to ANSWERING
+ *                                   '-> AWAITED -'
  *
  * An UNPROVEN machine that is known to have answered earlier masters becomes SUSPECT directly.
  * Silence is counted in probes without an answer, not in time, so that a pause of this process counts for nothing.
@@ -23,8 +24,9 @@ enum liveness_state {
 	LIVENESS_UNPROVEN, /* Probes are not known to reach it, so its silence means nothing. */
 	LIVENESS_ANSWERING,
 	LIVENESS_SUSPECT, /* A probe has had no answer for a tick. Observers are asked. */
-	LIVENESS_SILENT,  /* They have no answer either. */
-	LIVENESS_LOST,    /* For so long that it is no stutter of a link. */
+	LIVENESS_AWAITED, /* They have no answer either, but it may be booting, or many are missing. */
+	LIVENESS_SILENT, /* They have no answer either, and nothing explains that. */
+	LIVENESS_LOST,   /* For so long that it is no stutter of a link. */
 };
 
 /* Zeroed at first. Times are monotonic and above 0. */

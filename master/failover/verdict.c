@@ -12,15 +12,34 @@
 
 #define PROOF_ANNOTATION "tripod.io/answers-probes-at"
 
+static const struct {
+	const char *reason, *finding, *effect;
+} texts[] = {
+	[LIVENESS_ANSWERING] = { "AnsweringAgain" },
+	[LIVENESS_AWAITED] = { NODE_AWAITED, "does not answer, not even its kernel",
+			       "Its pods leave their Services. They are not replaced yet, since "
+			       "many machines are missing or have just lost power." },
+	[LIVENESS_SILENT] = { NODE_NOT_ANSWERING, "does not answer, not even its kernel",
+			      "Its pods leave their Services, and ReplicaSets replace them on "
+			      "other nodes." },
+	[LIVENESS_LOST] = { NODE_MACHINE_LOST, "has not answered for more than 5 s",
+			    "The node counts as not ready, and ReplicaSets replace its pods on "
+			    "other nodes." },
+};
+
 enum liveness_state verdict_of_state(enum liveness_state state)
 {
-	return state >= LIVENESS_SILENT ? state : LIVENESS_ANSWERING;
+	return state >= LIVENESS_AWAITED ? state : LIVENESS_ANSWERING;
 }
 
 enum liveness_state verdict_of_node(const struct value *node)
 {
-	if (node_unreachable(node) == NULL)
+	const struct value *c = node_unreachable(node);
+
+	if (c == NULL)
 		return LIVENESS_ANSWERING;
+	if (value_is(value_get(c, "reason"), NODE_AWAITED))
+		return LIVENESS_AWAITED;
 	return node_machine_is_lost(node) ? LIVENESS_LOST : LIVENESS_SILENT;
 }
 
@@ -44,9 +63,7 @@ const char *verdict_address(struct arena *a, const struct value *node)
 
 const char *verdict_reason(const struct verdict *v)
 {
-	if (v->state == LIVENESS_ANSWERING)
-		return "AnsweringAgain";
-	return v->state == LIVENESS_LOST ? NODE_MACHINE_LOST : NODE_NOT_ANSWERING;
+	return texts[v->state].reason;
 }
 
 const char *verdict_message(struct arena *a, const struct verdict *v)
@@ -57,13 +74,9 @@ const char *verdict_message(struct arena *a, const struct verdict *v)
 		return "The machine answers again.";
 	for (size_t i = 0; i < VERDICT_OBSERVERS && v->observers[i] != NULL; i++)
 		who = arena_printf(a, "%s, %s", who, v->observers[i]);
-	return arena_printf(a,
-			    v->state == LIVENESS_LOST
-				    ? "The machine at %s has not answered for more than 5 s (asked "
-				      "by %s). ReplicaSets replace its pods on other nodes."
-				    : "The machine at %s does not answer, not even its kernel "
-				      "(asked by %s). Its pods leave their Services until it does.",
-			    v->address[0] != '\0' ? v->address : "the end of the tunnel", who);
+	return arena_printf(a, "The machine at %s %s (asked by %s). %s",
+			    v->address[0] != '\0' ? v->address : "the end of the tunnel",
+			    texts[v->state].finding, who, texts[v->state].effect);
 }
 
 void verdict_patch(const struct verdict *v, int64_t revision, int64_t now_s, struct buf *out)

@@ -10,8 +10,9 @@
 
 #define NODE_UNREACHABLE "Unreachable"
 /* Its reasons. lastTransitionTime changes with them. */
-#define NODE_NOT_ANSWERING "NotAnswering" /* Its pods leave their Services. */
-#define NODE_MACHINE_LOST  "MachineLost"  /* They are replaced. */
+#define NODE_AWAITED       "Awaited"      /* Its pods leave their Services. */
+#define NODE_NOT_ANSWERING "NotAnswering" /* Those that may run twice are also replaced. */
+#define NODE_MACHINE_LOST  "MachineLost"  /* The node is not Ready, and its volumes move. */
 
 /* The condition of a Node; NULL if it has none. */
 static inline const struct value *node_unreachable(const struct value *node)

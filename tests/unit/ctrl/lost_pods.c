@@ -77,12 +77,12 @@ static bool is_deleted(struct world *w)
 	       has_text(w, "pods", "p", "metadata.deletionTimestamp", "2026");
 }
 
-TEST(lost_pods, a_machine_that_does_not_answer_only_loses_its_traffic)
+TEST(lost_pods, a_machine_that_is_awaited_only_loses_its_traffic)
 {
 	struct world w;
 
 	start(&w, "", FOR_SECONDS(0));
-	set_machine(&w, NODE_NOT_ANSWERING);
+	set_machine(&w, NODE_AWAITED);
 	world_run(&w, 30000);
 	CHECK(has_text(&w, "pods", "p", "status.conditions", "False"));
 	CHECK(has_text(&w, "nodes", "x", "spec.taints", "NoSchedule"));
@@ -125,6 +125,10 @@ TEST(lost_pods, which_get_a_replacement)
 		int after_s = 0;
 
 		start(&w, cases[i].in_template, cases[i].in_pod);
+		set_machine(&w, NODE_NOT_ANSWERING);
+		if (fake_client_count(&w.client, "pods") != (cases[i].after_s == 0 ? 2 : 1))
+			test_fail(__FILE__, __LINE__, "%s: before the machine is lost",
+				  cases[i].name);
 		set_machine(&w, NODE_MACHINE_LOST);
 		for (; after_s < 40 && fake_client_count(&w.client, "pods") == 1; after_s++)
 			world_run(&w, 1000);

@@ -101,9 +101,8 @@ TEST(liveness, a_failed_machine_is_found_in_time_whenever_it_fails)
 TEST(liveness, a_closed_tunnel_ends_a_suspicion_but_no_conclusion)
 {
 	static const enum liveness_state cases[][2] = {
-		{ LIVENESS_ANSWERING, LIVENESS_UNPROVEN },
-		{ LIVENESS_SUSPECT, LIVENESS_UNPROVEN },
-		{ LIVENESS_SILENT, LIVENESS_SILENT },
+		{ LIVENESS_ANSWERING, LIVENESS_UNPROVEN }, { LIVENESS_SUSPECT, LIVENESS_UNPROVEN },
+		{ LIVENESS_AWAITED, LIVENESS_AWAITED },    { LIVENESS_SILENT, LIVENESS_SILENT },
 		{ LIVENESS_LOST, LIVENESS_LOST },
 	};
 
@@ -152,7 +151,8 @@ TEST(liveness, a_machine_that_does_not_boot_leaves_services_at_once_and_is_lost_
 	struct rig r = leader_after_a_power_cut();
 
 	run(&r, SILENT, SILENT, 60000);
-	CHECK(r.first_ms[LIVENESS_SILENT] >= 1250 && r.first_ms[LIVENESS_SILENT] <= 2500);
+	CHECK(r.first_ms[LIVENESS_AWAITED] >= 1250 && r.first_ms[LIVENESS_AWAITED] <= 2500);
+	CHECK_INT(r.first_ms[LIVENESS_SILENT], NEVER);
 	CHECK(r.first_ms[LIVENESS_LOST] >= 27000 && r.first_ms[LIVENESS_LOST] <= 33000);
 	CHECK(liveness_is_proven(&r.liveness, true));
 }
@@ -173,7 +173,7 @@ TEST(liveness, own_answers_make_the_stored_proof_and_a_firewall_ends_it)
 	struct rig r = leader_after_a_power_cut();
 
 	run(&r, SILENT, ANSWERS, 10000);
-	CHECK_INT(r.first_ms[LIVENESS_SILENT], NEVER);
+	CHECK_INT(r.first_ms[LIVENESS_AWAITED], NEVER);
 	CHECK(!liveness_is_proven(&r.liveness, true));
 	run(&r, SILENT, SILENT, 60000);
 	CHECK_INT(r.liveness.state, LIVENESS_UNPROVEN);
@@ -218,7 +218,8 @@ TEST(liveness, none_is_lost_while_many_are_missing)
 		r.view.missing = cases[i].missing;
 		r.view.lost = cases[i].lost;
 		run(&r, SILENT, SILENT, 100000);
-		CHECK_INT(r.liveness.state, cases[i].is_lost ? LIVENESS_LOST : LIVENESS_SILENT);
+		CHECK_INT(r.liveness.state, cases[i].is_lost ? LIVENESS_LOST : LIVENESS_AWAITED);
+		CHECK_INT(r.first_ms[LIVENESS_SILENT] != NEVER, cases[i].is_lost);
 	}
 }
 
@@ -228,10 +229,10 @@ TEST(liveness, services_keep_their_pods_while_no_node_answers)
 
 	r.view.missing = 3;
 	run(&r, SILENT, SILENT, 60000);
-	CHECK_INT(r.first_ms[LIVENESS_SILENT], NEVER);
+	CHECK_INT(r.liveness.state, LIVENESS_SUSPECT);
 	r.view.missing = 2;
 	run(&r, SILENT, SILENT, 1000);
-	CHECK(r.first_ms[LIVENESS_SILENT] > LIVENESS_TICK_MS);
+	CHECK(r.first_ms[LIVENESS_AWAITED] > LIVENESS_TICK_MS);
 }
 
 TEST(liveness, after_an_outage_of_many_the_last_ones_have_time_to_return)
@@ -243,6 +244,7 @@ TEST(liveness, after_an_outage_of_many_the_last_ones_have_time_to_return)
 	r.view.missing = 1;
 	run(&r, SILENT, SILENT, 6000);
 	CHECK(r.first_ms[LIVENESS_LOST] > 4000);
+	CHECK_INT(r.first_ms[LIVENESS_SILENT], NEVER);
 }
 
 TEST(liveness, a_follower_probes_until_it_has_an_answer_and_concludes_as_the_leader)

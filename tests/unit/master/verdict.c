@@ -45,6 +45,7 @@ TEST(verdict, the_next_leader_reads_the_conclusion_from_the_node)
 		enum liveness_state state;
 		const char *address, *reason, *message;
 	} rows[] = {
+		{ LIVENESS_AWAITED, "x:1", "Awaited", "are not replaced yet" },
 		{ LIVENESS_SILENT, "x:1", "NotAnswering", "at x:1 does not answer" },
 		{ LIVENESS_LOST, "", "MachineLost", "the tunnel has not answered" },
 	};
