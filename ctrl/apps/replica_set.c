@@ -139,8 +139,10 @@ static bool delete_replaced_pods(struct replicas *r)
 		missing -= r->pods[i]->ready;
 	if ((int64_t)r->lost.count <= missing)
 		return false;
+	/* A replacement that was lost before it was ready goes first. */
+	pods_rank(r->rc->arena, r->lost.rows, r->lost.count, &r->lost, r->rc->now_ms);
 	plan_group_begin(r->rc->plan, false);
-	for (size_t i = (size_t)missing; i < min(r->lost.count, (size_t)missing + BURST); i++) {
+	for (size_t i = 0; i < min(r->lost.count - (size_t)missing, (size_t)BURST); i++) {
 		const struct cache_row *pod = r->lost.rows[i];
 		struct plan_op *op = plan_delete(r->rc->plan, pod, NULL);
 
