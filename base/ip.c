@@ -385,3 +385,15 @@ size_t cidr_merge(struct cidr *list, size_t count)
 	}
 	return n;
 }
+
+static int compare_with_network(const void *ip, const void *network)
+{
+	const struct cidr *c = network;
+
+	return cidr_has(c, ip) ? 0 : ip_cmp(ip, &c->ip);
+}
+
+bool cidr_list_has(const struct cidr *list, size_t count, const struct ip *ip)
+{
+	return count > 0 && bsearch(ip, list, count, sizeof(*list), compare_with_network) != NULL;
+}

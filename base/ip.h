@@ -97,6 +97,8 @@ bool cidr_overlaps(const struct cidr *a, const struct cidr *b);
 /* Sorts networks whose host bits are clear, and removes those that others contain: nftables refuses
  * interval sets with overlaps. Returns the new count. */
 size_t cidr_merge(struct cidr *list, size_t count);
+/* Searches such a list. */
+bool cidr_list_has(const struct cidr *list, size_t count, const struct ip *ip);
 
 /* ---- fields of the Kubernetes API ---- */
 

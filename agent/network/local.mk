@@ -57,6 +57,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/nft_library.h \
 	agent/network/nft_userdata.c \
 	agent/network/nft_userdata.h \
+	agent/network/node_lists.c \
+	agent/network/node_lists.h \
 	agent/network/node_rows.c \
 	agent/network/node_rows.h \
 	agent/network/pod/attach.c \
@@ -96,8 +98,6 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/proxy/change_times.h \
 	agent/network/proxy/conntrack.c \
 	agent/network/proxy/conntrack.h \
-	agent/network/proxy/dead_connections.c \
-	agent/network/proxy/dead_connections.h \
 	agent/network/proxy/health_ports.c \
 	agent/network/proxy/health_ports.h \
 	agent/network/proxy/listeners.c \
@@ -114,6 +114,24 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/proxy/proxy_rules.c \
 	agent/network/proxy/rules.c \
 	agent/network/proxy/rules.h \
+	agent/network/reach/packet_log.c \
+	agent/network/reach/packet_log.h \
+	agent/network/reach/peers.c \
+	agent/network/reach/peers.h \
+	agent/network/reach/reach.c \
+	agent/network/reach/reach.h \
+	agent/network/reach/reach_rules.c \
+	agent/network/reach/reach_rules.h \
+	agent/network/reach/reach_table.c \
+	agent/network/reach/reach_table.h \
+	agent/network/reach/reachability.c \
+	agent/network/reach/reachability.h \
+	agent/network/reach/resets.c \
+	agent/network/reach/resets.h \
+	agent/network/reach/segment_socket.c \
+	agent/network/reach/segment_socket.h \
+	agent/network/reach/segments.c \
+	agent/network/reach/segments.h \
 	agent/network/setup.c \
 	agent/network/setup.h \
 	agent/network/sysctl.c \
@@ -160,12 +178,14 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/firewall_listing.c \
 	tests/unit/agent/nft.c \
 	tests/unit/agent_network/nft_child.c \
+	tests/unit/agent_network/peers.c \
 	tests/unit/agent/policy.c \
 	tests/unit/agent/policy_wait.c \
 	tests/unit/agent/proxy.c \
 	tests/unit/agent_network/proxy_own_ports.c \
 	tests/unit/agent/proxy_world.c \
 	tests/unit/agent/proxy_world.h \
+	tests/unit/agent_network/reachability.c \
 	tests/unit/agent/resolv_conf.c \
 	tests/unit/agent/setup.c \
 	tests/unit/agent/source_prefixes.c \
@@ -202,7 +222,7 @@ tests_fuzz_fuzz_wireguard_SOURCES = tests/fuzz/fuzz.h tests/fuzz/fuzz_wireguard.
 tests_fuzz_fuzz_wireguard_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_wireguard_LDADD = $(tests_fuzz_fuzz_dns_LDADD)
 $(tests_fuzz_fuzz_wireguard_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
-EXTRA_DIST += tests/e2e/check/dns_peer.py tests/lib/netlab.sh tests/bench/bench-network
+EXTRA_DIST += tests/e2e/check/dns_peer.py tests/e2e/check/tcp_peer.py tests/lib/netlab.sh tests/bench/bench-network
 bench-network: tests/e2e/netnode tests/bench/proxy-rules
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-network
 .PHONY: bench-network

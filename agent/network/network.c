@@ -7,6 +7,7 @@
  *   nodes -> node_rows -> routes -> netlink
  *                      -> rules (pod networks)
  *                      -> attach (podCIDR)
+ *                      -> reach -> avoided endpoints of the services
  *                                               -> balancers -> ARP
  *   networkpolicies, namespaces, pods -> policies, which pod requests pass before attach
  *   namespaces -> pod_sources
@@ -25,16 +26,16 @@
 #include "agent/network/firewall.h"
 #include "agent/network/master_addresses.h"
 #include "agent/network/network.h"
-#include "agent/network/node_rows.h"
+#include "agent/network/node_lists.h"
 #include "agent/network/pod/attach.h"
 #include "agent/network/pod/cni_dir.h"
 #include "agent/network/pod/pod_bridge.h"
 #include "agent/network/pod/pod_sources.h"
 #include "agent/network/pod/routing.h"
 #include "agent/network/policy/policy.h"
-#include "agent/network/proxy/dead_connections.h"
 #include "agent/network/proxy/health_ports.h"
 #include "agent/network/proxy/rules.h"
+#include "agent/network/reach/reach.h"
 #include "agent/network/sysctl.h"
 #include "agent/network/uplink.h"
 #include "agent/network/wireguard/wireguard.h"
@@ -77,6 +78,7 @@ struct network {
 	struct node_rows nodes;
 	struct worker *worker;
 	struct rules *rules;
+	struct reach *reach;
 	struct attach *attach;
 	struct policies *policies; /* NULL: network policies are disabled. */
 	/* NULL: the kernel has br_netfilter, or network policies are disabled. */
@@ -107,40 +109,9 @@ struct network {
 
 /* ---- nodes ---- */
 
-static const char *find_cidr(const char *const *cidrs, size_t count, bool v6)
-{
-	for (size_t i = 0; i < count; i++)
-		if ((strchr(cidrs[i], ':') != NULL) == v6)
-			return cidrs[i];
-	return "";
-}
-
 static const char *get_node_address(const struct network *n, bool v6)
 {
 	return network_keys_address(n->config.keys, v6);
-}
-
-struct node_lists {
-	const char **cidrs, **addresses;
-	struct route_node *routes;
-	size_t cidr_count, address_count, route_count;
-	const char *own[NODE_CIDRS_MAX];
-	size_t own_count;
-};
-
-/* Without an address of the node, addresses of its pods could not be reached. */
-static void own_cidrs(const struct network *n, struct node_lists *l)
-{
-	const struct node_row *row = node_rows_get(&n->nodes, n->config.keys->name);
-
-	for (size_t i = 0; row != NULL && i < row->cidr_count; i++)
-		if (get_node_address(n, strchr(row->cidrs[i], ':') != NULL) != NULL)
-			l->own[l->own_count++] = row->cidrs[i];
-	for (size_t i = 0; i < l->own_count; i++)
-		l->cidrs[l->cidr_count++] = l->own[i];
-	for (int v6 = 0; v6 < 2; v6++)
-		if (get_node_address(n, v6) != NULL)
-			l->addresses[l->address_count++] = get_node_address(n, v6);
 }
 
 /* A provider may ignore the podCIDR, so only their addresses tell which pods are on this node. */
@@ -155,46 +126,6 @@ static const char **list_own_pods(const struct network *n, struct arena *a, size
 			list[(*ret_count)++] = arena_strdup(a, ip_text(&pod->ips[i], text));
 	}
 	return list;
-}
-
-/* Routes lead to a node's pods through its address of the same family. */
-static void add_node(const struct network *n, const struct node_row *row, struct node_lists *l)
-{
-	const char *mac_cidr = find_cidr(row->cidrs, row->cidr_count, false);
-
-	for (size_t v6 = 0; v6 < 2; v6++) {
-		const char *cidr = find_cidr(row->cidrs, row->cidr_count, v6);
-
-		if (row->addresses[v6][0] == '\0')
-			continue;
-		l->addresses[l->address_count++] = row->addresses[v6];
-		if (cidr[0] != '\0' && get_node_address(n, v6) != NULL && n->wireguard == NULL)
-			l->routes[l->route_count++] = (struct route_node){
-				.pod_cidr = cidr,
-				.address = row->addresses[v6],
-				.mac_cidr = mac_cidr[0] != '\0' ? mac_cidr : cidr,
-			};
-	}
-}
-
-/* Duplicates are possible when two nodes report the same CIDR or address; the proxy removes
- * them. */
-static void gather_nodes(struct network *n, struct arena *a, struct node_lists *l)
-{
-	size_t max = n->nodes.rows.count + 1;
-
-	*l = (struct node_lists){ .cidrs = arena_alloc(a,
-						       (max + 1) * NODE_CIDRS_MAX * sizeof(char *)),
-				  .addresses = arena_alloc(a, (max + 1) * 2 * sizeof(char *)),
-				  .routes = arena_alloc(a, max * 2 * sizeof(struct route_node)) };
-	own_cidrs(n, l);
-	MAP_FOR(const struct node_row, row, &n->nodes.rows) {
-		if (strcmp(row->name, n->config.keys->name) == 0)
-			continue;
-		for (size_t i = 0; i < row->cidr_count; i++)
-			l->cidrs[l->cidr_count++] = row->cidrs[i];
-		add_node(n, row, l);
-	}
 }
 
 static void report_ready(struct network *n)
@@ -328,13 +259,13 @@ static void update_nodes(struct network *n)
 
 	if (!n->watches[KIND_NODES].synced || n->closing.has_begun)
 		return;
-	gather_nodes(n, &a, &l);
+	node_lists_gather(&n->nodes, n->config.keys, n->wireguard == NULL, &a, &l);
 	set_neighbours(n, &l);
 	for (int v6 = 0; v6 < 2; v6++)
-		set_own_range(n, v6, find_cidr(l.own, l.own_count, v6));
-	own_v6 = find_cidr(l.own, l.own_count, true);
-	routing_set_nodes(n->routing, find_cidr(l.own, l.own_count, false), own_v6, l.routes,
-			  l.route_count);
+		set_own_range(n, v6, node_lists_find_cidr(l.own, l.own_count, v6));
+	own_v6 = node_lists_find_cidr(l.own, l.own_count, true);
+	routing_set_nodes(n->routing, node_lists_find_cidr(l.own, l.own_count, false), own_v6,
+			  l.routes, l.route_count);
 	set_rule_nodes(n, &a, &l);
 	if (own_v6[0] != '\0' && !n->v6_prepared && !attach_has_conf(n->attach)) {
 		pod_bridge_prepare_v6();
@@ -350,6 +281,8 @@ static void update_nodes(struct network *n)
 	n->nodes_known = true;
 	rules_update(n->rules);
 	begin_rules(n);
+	if (n->begun)
+		reach_update_peers(n->reach);
 	balancers_set_node(n->balancers, own != NULL && (own->leaving || own->excluded),
 			   n->neighbours, n->reserved_count);
 	report_ready(n);
@@ -488,6 +421,7 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 		dns_feed_note(w->network->dns, event, w->kind == KIND_SLICES);
 	if (w->network->begun && w->network->health != NULL)
 		health_ports_update(w->network->health);
+	reach_update_endpoints(w->network->reach);
 	rules_update(w->network->rules);
 	balancers_update(w->network->balancers);
 	if (w->network->config.on_services != NULL)
@@ -725,6 +659,33 @@ static void open_rules(struct network *n)
 				    get_node_address(n, false) != NULL, config.v6);
 }
 
+static void on_avoided(void *data)
+{
+	struct network *n = data;
+
+	rules_update_avoided(n->rules);
+	if (n->config.on_services != NULL)
+		n->config.on_services(n->config.data);
+}
+
+static void open_reach(struct network *n)
+{
+	struct reach_config config = { .loop = n->config.loop,
+				       .worker = n->worker,
+				       .nft = rules_nft(n->rules),
+				       .setup = n->config.setup,
+				       .nodes = &n->nodes,
+				       .services = &n->services,
+				       .external_network = n->config.cni == CNI_MODE_EXTERNAL,
+				       .on_change = on_avoided,
+				       .data = n };
+
+	for (int v6 = 0; v6 < 2; v6++)
+		if (get_node_address(n, v6) != NULL)
+			ip_parse(BYTES_STR(get_node_address(n, v6)), &config.own[v6]);
+	n->reach = reach_open(&config);
+}
+
 static void open_routing(struct network *n)
 {
 	const char *v4 = get_node_address(n, false), *v6 = get_node_address(n, true);
@@ -774,7 +735,7 @@ static void on_check(struct loop_timer *timer)
 	loop_timer_start(timer, CHECK_MS);
 	check_kernel(n);
 	rules_check_listeners(n->rules);
-	dead_connections_check(&n->nodes, &n->services, loop_now_ms(n->config.loop));
+	reach_check(n->reach);
 	routing_check(n->routing);
 	firewall_check(n->firewall);
 	if (n->bridge != NULL)
@@ -846,6 +807,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 					n->config.keys->name);
 	master_addresses_init(&n->masters, config->masters, config->master_count);
 	open_rules(n);
+	open_reach(n);
 	if (n->wireguard != NULL)
 		wireguard_start(n->wireguard, rules_nft(n->rules));
 	n->sources = pod_sources_new(config->loop, config->client, rules_nft(n->rules));
@@ -904,6 +866,7 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	standby_free(n->standby);
 	if (n->wireguard != NULL)
 		wireguard_close(n->wireguard, on_part_closed, hold_open(n));
+	reach_close(n->reach, on_part_closed, hold_open(n));
 	nft_unwatch(rules_nft(n->rules), on_part_closed, hold_open(n));
 	if (n->bridge != NULL)
 		pod_bridge_close(n->bridge, on_part_closed, hold_open(n));

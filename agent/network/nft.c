@@ -69,6 +69,7 @@ static const char *const parts[NFT_TABLE_COUNT] = {
 	[NFT_TABLE_SOURCES] = "rules for the source addresses of pods",
 	[NFT_TABLE_WIREGUARD] = "rules against unencrypted pod traffic",
 	[NFT_TABLE_REPLICATED] = "rules for the ports of replicated volumes",
+	[NFT_TABLE_REACH] = "rules that watch the traffic to other nodes",
 };
 
 struct nft *nft_new(struct worker *worker)
@@ -324,6 +325,8 @@ static void run_transaction(struct loop_job *job)
 	if (run->commands.len > 0)
 		run->err = run_commands(run->nft, run->commands, &run->changes);
 	run->took_us = loop_now_us(job->home) - start;
+	if (run->err == NULL && run->avoided_count > 0)
+		conntrack_delete_unanswered_by(run->avoided, run->avoided_count);
 	if (run->err == NULL && run->flows.count > 0)
 		run->forgotten = conntrack_delete_stale(&run->flows);
 }

@@ -22,6 +22,9 @@ struct nft_run {
 	struct bytes commands; /* NUL-terminated; borrowed until done. */
 	/* UDP flows to delete from conntrack after a successful transaction. */
 	struct proxy_flow_list flows; /* Borrowed until done. */
+	/* Likewise for conntrack_delete_unanswered_by. */
+	const struct cidr *avoided;
+	size_t avoided_count;
 	/* Called on the loop's thread. Owns err, the message of libnftables (may be truncated),
 	 * which has been reported. */
 	void (*done)(struct nft_run *run, struct err *err);

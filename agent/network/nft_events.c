@@ -58,6 +58,7 @@ static void on_notification(void *data, uint16_t type, struct bytes body)
 		changed[NFT_TABLE_SERVICES] |= bytes_eq_str(table, "tripod");
 		changed[NFT_TABLE_POLICIES] |= bytes_eq_str(table, "tripod_policy");
 		changed[NFT_TABLE_WIREGUARD] |= bytes_eq_str(table, "tripod_wireguard");
+		changed[NFT_TABLE_REACH] |= bytes_eq_str(table, "tripod_reach");
 		r->changes->iptables |= bytes_eq_str(table, "filter");
 	}
 }

@@ -9,8 +9,6 @@
 #include "api/machinery/tripod/node_unreachable.h"
 #include "base/ip.h"
 
-#define SILENT_MS 3500 /* With checks every 2 s, about when masters declare the machine lost. */
-
 static void row_free(struct node_row *row)
 {
 	struct arena arena;
@@ -86,7 +84,7 @@ static struct node_row *read_row(const struct value *node)
 	row->excluded =
 		value_get(labels, "node.kubernetes.io/exclude-from-external-load-balancers") !=
 		NULL;
-	row->liveness = node_unreachable(node) != NULL ? NODE_FELL_SILENT : NODE_ANSWERS;
+	row->unreachable = node_unreachable(node) != NULL;
 	row->seen = true;
 	return row;
 }
@@ -96,7 +94,8 @@ static bool is_same(const struct node_row *a, const struct node_row *b)
 	if (strcmp(a->addresses[0], b->addresses[0]) != 0 ||
 	    strcmp(a->addresses[1], b->addresses[1]) != 0 || strcmp(a->zone, b->zone) != 0 ||
 	    a->cidr_count != b->cidr_count || a->ip_count != b->ip_count ||
-	    a->leaving != b->leaving || a->excluded != b->excluded)
+	    a->leaving != b->leaving || a->excluded != b->excluded ||
+	    a->unreachable != b->unreachable)
 		return false;
 	for (size_t i = 0; i < a->ip_count; i++)
 		if (ip_cmp(&a->ips[i], &b->ips[i]) != 0)
@@ -111,12 +110,7 @@ bool node_rows_put(struct node_rows *n, const struct value *node)
 {
 	struct node_row *row = read_row(node), *old = map_get(&n->rows, BYTES_STR(row->name));
 
-	if (old != NULL && old->liveness != NODE_ANSWERS && row->liveness != NODE_ANSWERS) {
-		row->liveness = old->liveness;
-		row->dead_from_ms = old->dead_from_ms;
-	}
 	if (old != NULL && is_same(old, row)) {
-		old->liveness = row->liveness;
 		old->seen = true;
 		row_free(row);
 		return false;
@@ -155,41 +149,6 @@ void node_rows_sweep(struct node_rows *n)
 const struct node_row *node_rows_get(const struct node_rows *n, const char *name)
 {
 	return map_get(&n->rows, BYTES_STR(name));
-}
-
-bool node_rows_find_deaths(struct node_rows *n, uint64_t now_ms)
-{
-	bool found = false;
-
-	MAP_FOR(struct node_row, row, &n->rows) {
-		if (row->liveness == NODE_FELL_SILENT) {
-			row->liveness = NODE_SILENT;
-			row->dead_from_ms = now_ms + SILENT_MS;
-		} else if (row->liveness == NODE_SILENT && now_ms >= row->dead_from_ms) {
-			row->liveness = NODE_DEAD;
-			found = true;
-		}
-	}
-	return found;
-}
-
-/* Any namespace can have an EndpointSlice with the address, so one on a dead node proves nothing. */
-bool node_rows_is_dead_pod(const struct node_rows *n, const struct services *services,
-			   const struct ip *address)
-{
-	const struct address_use *first = services_find_address(services, address), *use = first;
-
-	if (first == NULL)
-		return false;
-	do {
-		const struct endpoint *e = use->endpoint;
-		const struct node_row *row = e == NULL ? NULL : node_rows_get(n, e->node);
-
-		if (row == NULL || row->liveness != NODE_DEAD || e->local)
-			return false;
-		use = container_of(use->ring.next, struct address_use, ring);
-	} while (use != first);
-	return true;
 }
 
 void node_rows_deinit(struct node_rows *n)

@@ -10,14 +10,6 @@
 /* What rows are made of, as a client_watch names it. Heartbeats change other fields. */
 #define NODE_ROW_FIELDS "metadata.labels,metadata.deletionTimestamp,spec,status.addresses"
 
-/* By the condition Unreachable, which arrives with the taint that follows it. */
-enum node_liveness {
-	NODE_ANSWERS,
-	NODE_FELL_SILENT,
-	NODE_SILENT, /* Until `dead_from_ms`. A link that stutters must cost no connection. */
-	NODE_DEAD,
-};
-
 struct node_row {
 	struct arena arena; /* Owns all other members. */
 	const char *name;
@@ -27,10 +19,9 @@ struct node_row {
 	size_t cidr_count;
 	struct ip ips[NODE_IPS_MAX]; /* All reported addresses. */
 	size_t ip_count;
-	bool leaving;  /* Being deleted, or marked for deletion by the cluster autoscaler. */
-	bool excluded; /* From load balancers, by a label. */
-	enum node_liveness liveness;
-	uint64_t dead_from_ms;
+	bool leaving;     /* Being deleted, or marked for deletion by the cluster autoscaler. */
+	bool excluded;    /* From load balancers, by a label. */
+	bool unreachable; /* By that condition, which arrives with the taint that follows it. */
 	bool seen;
 };
 struct node_rows {
@@ -42,11 +33,6 @@ bool node_rows_remove(struct node_rows *n, struct bytes name);
 void node_rows_mark(struct node_rows *n);
 void node_rows_sweep(struct node_rows *n);
 const struct node_row *node_rows_get(const struct node_rows *n, const char *name);
-/* Periodic. Returns whether a node has become NODE_DEAD. */
-bool node_rows_find_deaths(struct node_rows *n, uint64_t now_ms);
-/* Whether the address has endpoints, and all are on dead nodes. */
-bool node_rows_is_dead_pod(const struct node_rows *n, const struct services *services,
-			   const struct ip *address);
 void node_rows_deinit(struct node_rows *n);
 
 #endif

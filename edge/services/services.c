@@ -679,17 +679,9 @@ void services_set_zone(struct services *s, struct bytes zone)
 		mark_changed(s, p);
 }
 
-static int compare_with_range(const void *address, const void *range)
-{
-	const struct cidr *c = range;
-
-	return cidr_has(c, address) ? 0 : ip_cmp(address, &c->ip);
-}
-
 bool services_is_avoided(const struct services *s, const struct ip *address)
 {
-	return s->avoided_count > 0 && bsearch(address, s->avoided, s->avoided_count,
-					       sizeof(*s->avoided), compare_with_range) != NULL;
+	return cidr_list_has(s->avoided, s->avoided_count, address);
 }
 
 bool services_set_avoided(struct services *s, const struct cidr *ranges, size_t count)

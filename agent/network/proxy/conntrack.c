@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: deletes stale flows from the kernel's connection tracking table. Listing the table costs
- * about 1 us for each flow that the kernel's filter passes, and happens only after Services changed.
+ * about 1 us for each flow that the kernel's filter passes, and happens only after Services changed or
+ * a machine fell silent.
  */
 #include <ifaddrs.h>
 #include <libnetfilter_conntrack/libnetfilter_conntrack.h>
@@ -10,6 +11,7 @@
 
 #include "agent/network/proxy/conntrack.h"
 
+#include "agent/network/reach/segment_socket.h"
 #include "base/os/file.h"
 
 #define FORGET_MAX       4096 /* Flows deleted after one listing; the rest follows after the next. */
@@ -23,8 +25,17 @@ struct sweep {
 	const struct proxy_flow_list *flows; /* For has_lost_its_endpoint, */
 	struct ifaddrs *own;                 /* with the addresses of this machine. */
 	unsigned long syn_sent_timeout_s;    /* For is_overdue. */
+	const struct cidr *servers;          /* For waits_for_server. */
+	size_t server_count;
 	struct nf_conntrack *found[FORGET_MAX];
 	size_t count;
+};
+
+struct listing {
+	const struct cidr *servers;
+	size_t server_count;
+	struct tracked_connection *out;
+	size_t count, max;
 };
 
 /* Where packets of the flow were sent, or where its replies come from. */
@@ -41,6 +52,28 @@ static struct ip read_ip(const struct nf_conntrack *ct, bool reply)
 	if (address != NULL)
 		memcpy(ip.bytes, address, ip.len);
 	return ip;
+}
+
+static struct tcp_ends read_ends(const struct nf_conntrack *ct)
+{
+	struct tcp_ends ends = { .to = read_ip(ct, false),
+				 .from_port = ntohs(nfct_get_attr_u16(ct, ATTR_ORIG_PORT_SRC)),
+				 .to_port = ntohs(nfct_get_attr_u16(ct, ATTR_ORIG_PORT_DST)) };
+	const void *from =
+		nfct_get_attr(ct, ip_is_v6(&ends.to) ? ATTR_ORIG_IPV6_SRC : ATTR_ORIG_IPV4_SRC);
+
+	if (from != NULL)
+		ip_from_bytes(BYTES(from, ends.to.len), &ends.from);
+	return ends;
+}
+
+/* Whether a client of TCP may still wait for its server. */
+static bool is_open_connection(const struct nf_conntrack *ct)
+{
+	const uint8_t state = nfct_get_attr_u8(ct, ATTR_TCP_STATE);
+
+	return nfct_get_attr_u8(ct, ATTR_L4PROTO) == IPPROTO_TCP &&
+	       state >= TCP_CONNTRACK_SYN_RECV && state <= TCP_CONNTRACK_CLOSE_WAIT;
 }
 
 static bool is_answered(const struct proxy_flows *f, const struct ip *by, uint16_t port)
@@ -91,6 +124,26 @@ static bool is_overdue(const struct sweep *s, const struct nf_conntrack *ct)
 	       nfct_get_attr_u32(ct, ATTR_TIMEOUT) + 2UL <= s->syn_sent_timeout_s;
 }
 
+static bool waits_for_server(const struct sweep *s, const struct nf_conntrack *ct)
+{
+	const struct ip server = read_ip(ct, true);
+
+	return nfct_get_attr_u8(ct, ATTR_TCP_STATE) == TCP_CONNTRACK_SYN_SENT &&
+	       cidr_list_has(s->servers, s->server_count, &server);
+}
+
+/* If the challenge is lost, the client's next own segment has the same effect. */
+static bool delete_flow(struct nfct_handle *deleter, struct nf_conntrack *ct)
+{
+	const struct tcp_ends ends = read_ends(ct), to_client = tcp_ends_reverse(&ends);
+
+	if (nfct_query(deleter, NFCT_Q_DESTROY, ct) != 0)
+		return false;
+	if (is_open_connection(ct))
+		err_free(segment_challenge(&to_client, 0));
+	return true;
+}
+
 static int on_flow(enum nf_conntrack_msg_type type, struct nf_conntrack *ct, void *data)
 {
 	struct sweep *s = data;
@@ -120,7 +173,7 @@ static size_t delete_some_flows(struct sweep *s)
 		nfct_callback_register(reader, NFCT_T_ALL, on_flow, s);
 		nfct_query(reader, NFCT_Q_DUMP_FILTER, filter);
 		for (size_t i = 0; i < s->count; i++) {
-			deleted += nfct_query(deleter, NFCT_Q_DESTROY, s->found[i]) == 0;
+			deleted += delete_flow(deleter, s->found[i]);
 			nfct_destroy(s->found[i]);
 		}
 	}
@@ -189,4 +242,76 @@ void conntrack_delete_unanswered(void)
 	s->status = (struct nfct_filter_dump_mark){ IPS_DST_NAT, IPS_DST_NAT | IPS_SEEN_REPLY };
 	s->syn_sent_timeout_s = strtoul(timeout, NULL, 10);
 	delete_flows(s);
+}
+
+void conntrack_delete_unanswered_by(const struct cidr *servers, size_t count)
+{
+	scoped_free struct sweep *s = NEW(struct sweep);
+
+	s->protocol = IPPROTO_TCP;
+	s->is_stale = waits_for_server;
+	s->status = (struct nfct_filter_dump_mark){ IPS_DST_NAT, IPS_DST_NAT | IPS_SEEN_REPLY };
+	s->servers = servers;
+	s->server_count = count;
+	delete_flows(s);
+}
+
+static int on_connection(enum nf_conntrack_msg_type type, struct nf_conntrack *ct, void *data)
+{
+	struct listing *l = data;
+	const struct ip server = read_ip(ct, true);
+
+	if (is_open_connection(ct) && cidr_list_has(l->servers, l->server_count, &server))
+		l->out[l->count++] = (struct tracked_connection){
+			.ends = read_ends(ct),
+			.server = server,
+			.is_translated = (nfct_get_attr_u32(ct, ATTR_STATUS) & IPS_DST_NAT) != 0,
+		};
+	return l->count == l->max ? NFCT_CB_STOP : NFCT_CB_CONTINUE;
+}
+
+size_t conntrack_list_connections(const struct cidr *servers, size_t count,
+				  struct tracked_connection *out, size_t max)
+{
+	struct listing l = { .servers = servers, .server_count = count, .out = out, .max = max };
+	struct nfct_handle *reader = nfct_open(CONNTRACK, 0);
+	const uint32_t family = AF_UNSPEC;
+
+	if (reader == NULL)
+		return 0;
+	nfct_callback_register(reader, NFCT_T_ALL, on_connection, &l);
+	nfct_query(reader, NFCT_Q_DUMP, &family);
+	nfct_close(reader);
+	return l.count;
+}
+
+static void delete_connection(struct nfct_handle *deleter, const struct tcp_ends *ends)
+{
+	const bool v6 = ip_is_v6(&ends->to);
+	struct nf_conntrack *ct = nfct_new();
+	uint32_t from[4], to[4]; /* The library reads them as words. */
+
+	if (ct == NULL)
+		return;
+	memcpy(from, ends->from.bytes, sizeof(from));
+	memcpy(to, ends->to.bytes, sizeof(to));
+	nfct_set_attr_u8(ct, ATTR_L3PROTO, v6 ? AF_INET6 : AF_INET);
+	nfct_set_attr(ct, v6 ? ATTR_ORIG_IPV6_SRC : ATTR_ORIG_IPV4_SRC, from);
+	nfct_set_attr(ct, v6 ? ATTR_ORIG_IPV6_DST : ATTR_ORIG_IPV4_DST, to);
+	nfct_set_attr_u8(ct, ATTR_L4PROTO, IPPROTO_TCP);
+	nfct_set_attr_u16(ct, ATTR_ORIG_PORT_SRC, htons(ends->from_port));
+	nfct_set_attr_u16(ct, ATTR_ORIG_PORT_DST, htons(ends->to_port));
+	nfct_query(deleter, NFCT_Q_DESTROY, ct);
+	nfct_destroy(ct);
+}
+
+void conntrack_delete_connections(const struct tracked_connection *list, size_t count)
+{
+	struct nfct_handle *deleter = nfct_open(CONNTRACK, 0);
+
+	if (deleter == NULL)
+		return;
+	for (size_t i = 0; i < count; i++)
+		delete_connection(deleter, &list[i].ends);
+	nfct_close(deleter);
 }

@@ -42,7 +42,8 @@ struct rules {
 	enum next next;
 	enum proxy_resync resync; /* For NEXT_RESYNC. */
 	bool begun, busy, healthy, tried;
-	bool lost; /* The kernel's table may differ from what was written. */
+	bool lost;            /* The kernel's table may differ from what was written. */
+	bool avoided_changed; /* Since the last transaction that had all changes. */
 	struct change_times changes;
 	int64_t taken_revision, applied_revision; /* With the last transaction, and after it. */
 	int64_t begun_ms, synced_ms;              /* Unix time. */
@@ -83,6 +84,19 @@ static void collect_commands(struct rules *r, struct proxy_flow_list *flows)
 	buf_reset(&r->pending);
 }
 
+/* The next SYN of a connection must find the rules without the endpoint that did not answer its first. */
+static void add_avoided(struct rules *r)
+{
+	const struct services *s = r->services;
+
+	if (r->avoided_changed && s->avoided_count > 0) {
+		r->run.avoided =
+			arena_dup(&r->arena, s->avoided, s->avoided_count * sizeof(*s->avoided));
+		r->run.avoided_count = s->avoided_count;
+	}
+	r->avoided_changed &= !list_empty(&s->changed);
+}
+
 static void plan_resync(struct rules *r)
 {
 	r->next = NEXT_RESYNC;
@@ -108,6 +122,7 @@ static void start_transaction(struct rules *r)
 	}
 	r->run = (struct nft_run){ .table = NFT_TABLE_SERVICES, .done = on_done };
 	collect_commands(r, &r->run.flows);
+	add_avoided(r);
 	if (list_empty(&r->services->changed)) {
 		change_times_take(&r->changes);
 		r->taken_revision = r->services->known_revision;
@@ -223,6 +238,12 @@ void rules_update(struct rules *r)
 {
 	if (r->begun && !r->busy && !r->closing.has_begun)
 		loop_later(r->loop, &r->later, on_changes);
+}
+
+void rules_update_avoided(struct rules *r)
+{
+	r->avoided_changed = true;
+	rules_update(r);
 }
 
 void rules_measure(struct rules *r, int64_t changed_ms)

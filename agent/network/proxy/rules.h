@@ -22,6 +22,8 @@ void rules_close(struct rules *r, void (*closed)(void *data), void *data);
 void rules_begin(struct rules *r);
 /* Must be called after rows were added to services->changed. */
 void rules_update(struct rules *r);
+/* The same after services_set_avoided. Connections that wait for an avoided endpoint get another one. */
+void rules_update_avoided(struct rules *r);
 /* Measures the time from a change of pods (Unix time) until the kernel has its rules. Changes before
  * rules_begin are ignored. */
 void rules_measure(struct rules *r, int64_t changed_ms);

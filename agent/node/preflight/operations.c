@@ -29,13 +29,15 @@
 
 /* ---- nftables ---- */
 
-/* One for each module that proxy_rules.c needs. */
+/* One for each module that proxy_rules.c and reach_rules.c need. */
 static const struct {
 	const char *module, *chain;
 } samples[] = {
 	{ "nft_chain_nat", "type nat hook output priority 0" },
 	{ "nft_ct", "ct state new" },
 	{ "nft_fib_ipv4", "fib daddr type local" },
+	{ "nft_limit", "limit rate 1/second" },
+	{ "nft_log", "log group 1" },
 	{ "nft_masq", "masquerade fully-random" },
 	{ "nft_nat", "dnat to 127.0.0.1" },
 	{ "nft_numgen", "meta mark set numgen random mod 2" },

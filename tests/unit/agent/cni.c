@@ -425,60 +425,6 @@ TEST(routes, vxlan_without_ipv4)
 	routes_deinit(&r);
 }
 
-static void put_node(struct node_rows *rows, const char *unreachable)
-{
-	scoped_arena a = { 0 };
-	const struct value v =
-		proxy_world_json(&a, arena_printf(&a,
-						  "{'metadata':{'name':'n'},'status':{'conditions':"
-						  "[{'type':'Unreachable','status':'%s'}]}}",
-						  unreachable));
-
-	node_rows_put(rows, &v);
-}
-
-TEST(node_rows, only_a_lasting_silence_is_a_death)
-{
-	static const struct {
-		const char *unreachable;
-		bool dies;
-	} checks[] = { { "True" },       { "True" }, { "False" },     { "True" }, { "True" },
-		       { "True", true }, { "True" }, { "True" },      { "True" }, { "False" },
-		       { "True" },       { "True" }, { "True", true } };
-	struct node_rows rows = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(checks); i++) {
-		put_node(&rows, checks[i].unreachable);
-		CHECK(node_rows_find_deaths(&rows, i * 2000) == checks[i].dies);
-	}
-	node_rows_deinit(&rows);
-}
-
-TEST(node_rows, a_pod_is_dead_only_if_all_its_endpoints_are)
-{
-	static const char slice[] =
-		"{'metadata':{'namespace':'a','name':'s','labels':{'kubernetes.io/"
-		"service-name':'s'}},'addressType':'IPv4','endpoints':["
-		"{'addresses':['10.0.0.1'],'nodeName':'n'},{'addresses':['10.0.0.2'],'nodeName':'n'"
-		"},"
-		"{'addresses':['10.0.0.2'],'nodeName':'other'},{'addresses':['10.0.0.3']}]}";
-	scoped_arena a = { 0 };
-	const struct value v = proxy_world_json(&a, slice);
-	struct ip pod = { 4, { 10, 0, 0, 1 } };
-	struct node_rows rows = { 0 };
-	struct services services;
-
-	services_init(&services, "self");
-	services_put_slice(&services, &v);
-	put_node(&rows, "True");
-	CHECK(!node_rows_find_deaths(&rows, 0) && !node_rows_is_dead_pod(&rows, &services, &pod));
-	CHECK(node_rows_find_deaths(&rows, 4000) && node_rows_is_dead_pod(&rows, &services, &pod));
-	for (pod.bytes[3] = 2; pod.bytes[3] <= 4; pod.bytes[3]++)
-		CHECK(!node_rows_is_dead_pod(&rows, &services, &pod));
-	node_rows_deinit(&rows);
-	services_deinit(&services);
-}
-
 TEST(node_rows, a_heartbeat_changes_nothing)
 {
 	static const char node[] = "{'metadata':{'name':'n','labels':{'topology.kubernetes.io/"

@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: one decision for each peer.
+ *
+ *   nftables -> packet_log -> reachability <-> probes, imitations
+ *   node rows -> peers ----->      |
+ *                                  +-> avoided endpoints, resets
+ *
+ * Without the kernel's reports only the masters' suspicion begins probes, and nothing is reset.
+ */
+#include "agent/network/reach/reach.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/network/reach/packet_log.h"
+#include "agent/network/reach/reach_rules.h"
+#include "agent/network/reach/reach_table.h"
+#include "agent/network/reach/reachability.h"
+#include "agent/network/reach/resets.h"
+#include "agent/network/reach/segment_socket.h"
+#include "base/address.h"
+#include "base/closing.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "net/conn/tcp_probe.h"
+#include "net/loop/loop_process.h"
+
+METRIC_GAUGE(peers_avoided, "tripod_proxy_peers_avoided",
+	     "Pod networks and machine addresses that this node does not reach");
+METRIC_GAUGE(peers_lost, "tripod_proxy_peers_lost", "Avoided peers whose connections were reset");
+METRIC_COUNTER(avoidances, "tripod_proxy_avoidances_total", "Times that a peer became avoided");
+METRIC_COUNTER(probes_sent, "tripod_proxy_probes_total", "Probes of peers");
+
+#define LOG_COMPONENT "network"
+#define PROBES_MAX    512 /* At a time. Each has a socket, for a second if it gets no answer. */
+
+struct watched {
+	struct reach *reach;
+	struct peer peer; /* Its `node` is `name`. */
+	char *name;
+	struct reachability decision;
+	enum reach_state shown; /* The state after the last event. */
+	struct segment sample;  /* The last TCP segment that was sent to it; ports of 0 = none. */
+	struct loop_timer timer;
+};
+
+struct reach {
+	struct reach_config config;
+	struct watched **peers; /* Sorted. */
+	size_t count;
+	struct reach_table *table;
+	struct resets *resets;
+	struct tcp_probes *probes; /* NULL until it could be opened. */
+	int log_fd;                /* -1 likewise. */
+	struct loop_fd_watch log_watch;
+	bool has_new_loss;
+	struct loop_later later;
+	struct closing closing;
+};
+
+static int compare_with_peer(const void *address, const void *item)
+{
+	const struct cidr *range = &(*(struct watched *const *)item)->peer.range;
+
+	return cidr_has(range, address) ? 0 : ip_cmp(address, &range->ip);
+}
+
+static struct watched *find_peer(const struct reach *r, const struct ip *address)
+{
+	struct watched **found = r->count == 0 ? NULL
+					       : bsearch(address, r->peers, r->count,
+							 sizeof(*r->peers), compare_with_peer);
+
+	return found == NULL ? NULL : *found;
+}
+
+/* ---- consequences ---- */
+
+/* Appends the ranges of the peers in this state or a later one, sorted. Returns the number of peers. */
+static size_t list_ranges(const struct reach *r, enum reach_state least, struct buf *out)
+{
+	struct map nodes = { 0 };
+	size_t count = 0;
+
+	for (size_t i = 0; i < r->count; i++) {
+		struct watched *w = r->peers[i];
+
+		if (w->decision.state < least)
+			continue;
+		count++;
+		buf_add(out, &w->peer.range, sizeof(w->peer.range));
+		if (r->config.external_network && w->peer.suspected)
+			map_set(&nodes, BYTES_STR(w->name), w);
+	}
+	peers_add_endpoints(r->config.services, &nodes, out);
+	map_deinit(&nodes);
+	out->len = sizeof(struct cidr) *
+		   cidr_merge((struct cidr *)out->data, out->len / sizeof(struct cidr));
+	return count;
+}
+
+static void on_states_changed(struct loop_later *later)
+{
+	struct reach *r = container_of(later, struct reach, later);
+	struct services *services = r->config.services;
+	scoped_buf silent = { 0 };
+	scoped_buf lost = { 0 };
+
+	metric_set(&peers_avoided, (int64_t)list_ranges(r, REACH_AVOIDED, &silent));
+	metric_set(&peers_lost, (int64_t)list_ranges(r, REACH_LOST, &lost));
+	if (!bytes_eq(buf_bytes(&silent),
+		      BYTES(services->avoided, services->avoided_count * sizeof(struct cidr)))) {
+		services_set_avoided(services, (const struct cidr *)silent.data,
+				     silent.len / sizeof(struct cidr));
+		r->config.on_change(r->config.data);
+	}
+	reach_table_set_silent(r->table, services->avoided, services->avoided_count);
+	if (r->has_new_loss)
+		resets_start(r->resets, (const struct cidr *)lost.data,
+			     lost.len / sizeof(struct cidr));
+	r->has_new_loss = false;
+}
+
+/* Other connections to a machine, such as those of Raft, volumes and ssh, have their own timeouts. */
+static bool is_doomed(void *data, const struct tracked_connection *c)
+{
+	const struct reach *r = data;
+	const struct watched *w = find_peer(r, &c->server);
+
+	if (w == NULL) /* A pod of an external network. */
+		return services_is_avoided(r->config.services, &c->server);
+	return w->decision.state == REACH_LOST &&
+	       (!w->peer.is_machine || c->is_translated ||
+		peers_is_pod_port(r->config.services, &c->server, c->ends.to_port));
+}
+
+static void log_change(const struct watched *w)
+{
+	const char *message = "a peer is used again";
+	char range[CIDR_TEXT_MAX];
+
+	if (w->decision.state == REACH_AVOIDED)
+		message = "a peer does not answer; its endpoints are avoided";
+	else if (w->decision.state == REACH_LOST)
+		message = "a peer is lost; its connections are reset";
+	log_info(message, LOG_STR("node", w->name),
+		 LOG_STR("addresses", cidr_text_short(&w->peer.range, range)));
+}
+
+/* Follows each event of the decision. */
+static void apply_decision(struct watched *w)
+{
+	struct reach *r = w->reach;
+	const uint64_t now_ms = loop_now_ms(r->config.loop), due_ms = w->decision.due_ms;
+	const enum reach_state before = w->shown, state = w->decision.state;
+
+	if (due_ms == 0)
+		loop_timer_stop(&w->timer);
+	else
+		loop_timer_start(&w->timer, due_ms - min(due_ms, now_ms));
+	w->shown = state;
+	if (state == before || (state < REACH_AVOIDED && before < REACH_AVOIDED))
+		return;
+	log_change(w);
+	metric_add(&avoidances, state == REACH_AVOIDED);
+	r->has_new_loss |= state == REACH_LOST;
+	loop_later(r->config.loop, &r->later, on_states_changed);
+}
+
+/* ---- evidence ---- */
+
+static void on_packet(void *data, struct bytes prefix, const struct segment *packet)
+{
+	struct reach *r = data;
+	const bool is_sent = bytes_eq_str(prefix, REPORT_SENT);
+	struct watched *w;
+
+	if (bytes_eq_str(prefix, REPORT_CLIENT)) {
+		resets_note_segment(r->resets, packet);
+		return;
+	}
+	w = find_peer(r, is_sent ? &packet->ends.to : &packet->ends.from);
+	if (w == NULL)
+		return;
+	if (is_sent && packet->ends.to_port != 0)
+		w->sample = *packet;
+	if (is_sent)
+		reachability_note_sent(&w->decision, loop_now_ms(r->config.loop));
+	else if (bytes_eq_str(prefix, REPORT_HEARD))
+		reachability_note_heard(&w->decision, loop_now_ms(r->config.loop));
+	apply_decision(w);
+}
+
+static void on_log_readable(struct loop_fd_watch *watch)
+{
+	struct reach *r = container_of(watch, struct reach, log_watch);
+
+	packet_log_read(r->log_fd, on_packet, r);
+}
+
+/* The name of a probe is "TIME ADDRESS". */
+static void on_probe_result(void *data, const char *name, bool answered)
+{
+	struct reach *r = data;
+	char *rest;
+	const uint64_t probed_ms = strtoull(name, &rest, 10);
+	struct watched *w = NULL;
+	struct ip address;
+
+	if (answered && ip_parse(BYTES_STR(rest + 1), &address))
+		w = find_peer(r, &address);
+	if (w == NULL)
+		return;
+	reachability_note_probe_answer(&w->decision, probed_ms, loop_now_ms(r->config.loop));
+	apply_decision(w);
+}
+
+static bool send_probe(struct reach *r, const struct peer *peer)
+{
+	scoped_arena a = { 0 };
+	const char *host = arena_ip_text(&a, &peer->probe);
+	scoped_err struct err *e = NULL;
+	struct address to;
+
+	if (r->probes == NULL || tcp_probes_running(r->probes) >= PROBES_MAX)
+		return false;
+	snprintf(to.text, sizeof(to.text), "%s", arena_address(&a, host, peer->probe_port));
+	e = tcp_probes_send(r->probes,
+			    arena_printf(&a, "%" PRIu64 " %s", loop_now_ms(r->config.loop), host),
+			    &to);
+	metric_add(&probes_sent, e == NULL);
+	return e == NULL;
+}
+
+static void on_due(struct loop_timer *timer)
+{
+	struct watched *w = container_of(timer, struct watched, timer);
+	const struct reach_actions actions =
+		reachability_tick(&w->decision, loop_now_ms(w->reach->config.loop));
+
+	if (actions.probe && !send_probe(w->reach, &w->peer))
+		reachability_note_unsent(&w->decision);
+	/* With a number before the window, no server takes the SYN for a reason to end the connection. */
+	if (actions.imitate && w->sample.ends.to_port != 0)
+		err_free(segment_challenge(&w->sample.ends, w->sample.sequence - 1));
+	apply_decision(w);
+}
+
+/* ---- peers ---- */
+
+static void watched_free(struct watched *w)
+{
+	loop_timer_stop(&w->timer);
+	free(w->name);
+	free(w);
+}
+
+/* The state of a peer stays as long as its range does. */
+static struct watched *adopt_peer(struct reach *r, const struct peer *peer, struct map *former)
+{
+	struct watched *w = map_remove(former, BYTES(&peer->range, sizeof(peer->range)));
+
+	if (w == NULL) {
+		w = NEW(struct watched);
+		w->reach = r;
+		loop_timer_init(&w->timer, r->config.loop, on_due);
+	}
+	r->has_new_loss |= w->decision.state == REACH_LOST && peer->suspected && !w->peer.suspected;
+	free(w->name);
+	w->peer = *peer;
+	w->peer.node = w->name = mem_strdup(peer->node);
+	reachability_set_suspected(&w->decision, peer->suspected, loop_now_ms(r->config.loop));
+	apply_decision(w);
+	return w;
+}
+
+void reach_update_peers(struct reach *r)
+{
+	const struct reach_config *c = &r->config;
+	scoped_arena a = { 0 };
+	const struct peer_list list =
+		peers_list(&a, c->nodes, c->services, c->own, !c->external_network);
+	struct map former = { 0 };
+
+	for (size_t i = 0; i < r->count; i++)
+		map_set(&former, BYTES(&r->peers[i]->peer.range, sizeof(struct cidr)), r->peers[i]);
+	free(r->peers);
+	r->peers = mem_alloc((list.count + 1) * sizeof(*r->peers));
+	r->count = list.count;
+	for (size_t i = 0; i < list.count; i++)
+		r->peers[i] = adopt_peer(r, &list.items[i], &former);
+	MAP_FOR(struct watched, w, &former)
+		watched_free(w);
+	map_deinit(&former);
+	reach_table_set_peers(r->table, &list);
+	loop_later(c->loop, &r->later, on_states_changed);
+}
+
+void reach_update_endpoints(struct reach *r)
+{
+	if (r->config.external_network && r->config.services->avoided_count > 0)
+		loop_later(r->config.loop, &r->later, on_states_changed);
+}
+
+/* ---- open and close ---- */
+
+static struct err *open_sockets(struct reach *r)
+{
+	scoped_fd fd = -1;
+
+	if (r->probes == NULL)
+		TRY(tcp_probes_open(r->config.loop, on_probe_result, r, &r->probes));
+	TRY(packet_log_open(&fd));
+	TRY(loop_watch_fd(r->config.loop, &r->log_watch, fd));
+	r->log_fd = fd;
+	fd = -1;
+	return NULL;
+}
+
+void reach_check(struct reach *r)
+{
+	scoped_err struct err *e = NULL;
+
+	if (r->log_fd >= 0)
+		return;
+	e = open_sockets(r);
+	setup_report_error(r->config.setup, "watch of the traffic to other nodes", e);
+}
+
+struct reach *reach_open(const struct reach_config *config)
+{
+	struct reach *r = NEW(struct reach);
+
+	r->config = *config;
+	r->log_fd = -1;
+	r->log_watch.on_readable = on_log_readable;
+	r->table = reach_table_open(config->loop, config->nft, config->own);
+	r->resets = resets_open(&(struct resets_config){ .loop = config->loop,
+							 .worker = config->worker,
+							 .is_doomed = is_doomed,
+							 .data = r });
+	reach_check(r);
+	return r;
+}
+
+static void on_part_closed(void *data)
+{
+	struct reach *r = data;
+	struct closing closing;
+
+	if (!closing_release(&r->closing))
+		return;
+	closing = r->closing;
+	free(r);
+	closing_end(closing);
+}
+
+void reach_close(struct reach *r, void (*closed)(void *data), void *data)
+{
+	closing_begin(&r->closing, closed, data);
+	loop_later_cancel(r->config.loop, &r->later);
+	tcp_probes_close(r->probes);
+	loop_unwatch_fd(&r->log_watch);
+	if (r->log_fd >= 0)
+		close(r->log_fd);
+	for (size_t i = 0; i < r->count; i++)
+		watched_free(r->peers[i]);
+	free(r->peers);
+	closing_hold(&r->closing);
+	reach_table_close(r->table, on_part_closed, r);
+	closing_hold(&r->closing);
+	resets_close(r->resets, on_part_closed, r);
+}

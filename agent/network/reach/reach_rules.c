@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: see reach_rules.h.
+ *
+ * A peer's key is the first address of its range, so a packet costs a few lookups in hash tables, however
+ * many nodes there are. The sets `sent` and `heard` hold the keys that were just reported, and the
+ * kernel lets them expire. Only connections that begin at or behind this node count: what a deaf
+ * machine sends of its own accord is no answer.
+ *
+ * Of the packets to a machine's own address only those of Services and HAProxy are reported, and answers
+ * only while one is `expected`. So the heartbeats of agents and masters wake nobody.
+ *
+ * No rule drops a packet of the cluster. The table does no harm when the agent has ended.
+ */
+#include "agent/network/reach/reach_rules.h"
+
+#include "agent/network/reach/packet_log.h"
+#include "agent/network/reach/reachability.h"
+#include "agent/network/reach/segment_socket.h"
+
+#define TABLE "tripod_reach"
+/* For each rule. Sampling stays below it with 1,000 busy peers. */
+#define LIMIT       "limit rate 10000/second burst 1000 packets"
+#define EXPECTED_MS 2000
+
+struct table {
+	const struct peer_list *peers;
+	const char *ip, *type;
+	uint8_t ip_len;
+	bool has_length[129]; /* The prefix lengths of peers. */
+	struct buf *out;
+};
+
+static unsigned count_address_bits(const struct table *t)
+{
+	return t->ip_len * 8u;
+}
+
+/* "ip daddr & 255.255.255.0" */
+static const char *format_key(const struct table *t, struct arena *a, const char *field,
+			      unsigned bits)
+{
+	struct cidr ones = { .ip = cidr_last(&(struct cidr){ .ip.len = t->ip_len }),
+			     .bits = (uint8_t)bits };
+	const struct ip mask = cidr_first(&ones);
+
+	if (bits == count_address_bits(t))
+		return arena_printf(a, "%s %s", t->ip, field);
+	return arena_printf(a, "%s %s & %s", t->ip, field, arena_ip_text(a, &mask));
+}
+
+static void write_peer_set(const struct table *t, unsigned bits)
+{
+	char text[IP_TEXT_MAX];
+	size_t written = 0;
+
+	buf_printf(t->out, "set peers_%u { type %s;", bits, t->type);
+	for (size_t i = 0; i < t->peers->count; i++) {
+		const struct cidr *range = &t->peers->items[i].range;
+
+		if (range->ip.len == t->ip_len && range->bits == bits)
+			buf_printf(t->out, "%s%s", written++ == 0 ? " elements = { " : ", ",
+				   ip_text(&range->ip, text));
+	}
+	buf_add_str(t->out, written > 0 ? " }; }\n" : " }\n");
+}
+
+static void write_expiring_set(const struct table *t, const char *name, unsigned timeout_ms)
+{
+	buf_printf(t->out, "set %s { type %s; size 65535; flags dynamic,timeout; timeout %ums; }\n",
+		   name, t->type, timeout_ms);
+}
+
+/* The report comes first, so that a full set causes more reports and not fewer. */
+static void write_samplers(const struct table *t, unsigned bits)
+{
+	scoped_arena a = { 0 };
+	const char *to = format_key(t, &a, "daddr", bits), *from = format_key(t, &a, "saddr", bits);
+
+	buf_printf(t->out,
+		   "chain sent_%u {\n%s != @sent " LIMIT " log prefix \"" REPORT_SENT
+		   "\" group %d add @sent { %s } update @expected { %s }\n}\n",
+		   bits, to, PACKET_LOG_GROUP, to, to);
+	buf_printf(t->out,
+		   "chain heard_%u {\n%s != @heard " LIMIT " log prefix \"" REPORT_HEARD
+		   "\" group %d add @heard { %s }\n}\n",
+		   bits, from, PACKET_LOG_GROUP, from);
+}
+
+static void begin_chain(const struct table *t, const char *name, const char *hook, int priority)
+{
+	buf_printf(t->out, "chain %s {\ntype filter hook %s priority %d; policy accept;\n", name,
+		   hook, priority);
+}
+
+/* After masquerading. The agent's own probes are no traffic. */
+static void write_leaving(const struct table *t, unsigned proxy_user)
+{
+	const unsigned all = count_address_bits(t);
+	scoped_arena a = { 0 };
+
+	buf_printf(t->out, "chain asking {\ntcp dport %d meta skuid 0 accept\n", PEER_GATEWAY_PORT);
+	for (unsigned bits = 0; bits < all; bits++)
+		if (t->has_length[bits])
+			buf_printf(t->out, "%s @peers_%u goto sent_%u\n",
+				   format_key(t, &a, "daddr", bits), bits, bits);
+	buf_printf(t->out, "ct status dnat %s daddr @peers_%u goto sent_%u\n", t->ip, all, all);
+	buf_printf(t->out, "meta l4proto tcp meta skuid %u %s daddr @peers_%u goto sent_%u\n}\n",
+		   proxy_user, t->ip, all, all);
+	begin_chain(t, "leaving", "postrouting", 110);
+	buf_add_str(t->out, "ct direction original goto asking\n}\n");
+}
+
+/* After connection tracking, before translation. The answer to an imitation may have no connection. */
+static void write_arriving(const struct table *t)
+{
+	const unsigned all = count_address_bits(t);
+	scoped_arena a = { 0 };
+
+	buf_printf(t->out,
+		   "chain client {\nct reply %s saddr @silent tcp flags & (ack | rst) == ack " LIMIT
+		   " log prefix \"" REPORT_CLIENT "\" group %d\n}\n",
+		   t->ip, PACKET_LOG_GROUP);
+	begin_chain(t, "local_client", "output", -150);
+	buf_add_str(t->out, "ct direction original goto client\n}\n");
+	begin_chain(t, "arriving", "prerouting", -150);
+	buf_printf(t->out, "ct direction original goto client\nmeta priority %x:%x accept\n",
+		   SEGMENT_PRIORITY >> 16, SEGMENT_PRIORITY & 0xffff);
+	for (unsigned bits = 0; bits <= all; bits++)
+		if (t->has_length[bits])
+			buf_printf(t->out, "%s @expected goto heard_%u\n",
+				   format_key(t, &a, "saddr", bits), bits);
+	buf_printf(t->out, "%s saddr @silent goto heard_%u\n}\n", t->ip, all);
+}
+
+/* Answers the probes of other nodes before a firewall of this machine can drop them. */
+static void write_answers(const struct table *t, const struct ip *gateway)
+{
+	char text[IP_TEXT_MAX];
+
+	if (gateway->len == 0)
+		return;
+	begin_chain(t, "probes", "input", -10);
+	buf_printf(t->out, "%s daddr %s tcp dport %d reject with tcp reset\n}\n", t->ip,
+		   ip_text(gateway, text), PEER_GATEWAY_PORT);
+}
+
+void reach_rules_write(const struct peer_list *peers, bool v6, unsigned proxy_user, struct buf *out)
+{
+	struct table t = { .peers = peers,
+			   .ip = v6 ? "ip6" : "ip",
+			   .type = v6 ? "ipv6_addr" : "ipv4_addr",
+			   .ip_len = v6 ? 16 : 4,
+			   .out = out };
+
+	t.has_length[count_address_bits(&t)] = true;
+	for (size_t i = 0; i < peers->count; i++)
+		if (peers->items[i].range.ip.len == t.ip_len)
+			t.has_length[peers->items[i].range.bits] = true;
+	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\ntable %s " TABLE " {\n",
+		   t.ip, t.ip, t.ip);
+	buf_printf(out, "set silent { type %s; flags interval; }\n", t.type);
+	write_expiring_set(&t, "sent", REACH_SAMPLE_MS);
+	write_expiring_set(&t, "heard", REACH_SAMPLE_MS);
+	write_expiring_set(&t, "expected", EXPECTED_MS);
+	for (unsigned bits = 0; bits < ARRAY_SIZE(t.has_length); bits++) {
+		if (!t.has_length[bits])
+			continue;
+		write_peer_set(&t, bits);
+		write_samplers(&t, bits);
+	}
+	write_leaving(&t, proxy_user);
+	write_arriving(&t);
+	write_answers(&t, &peers->own_gateways[v6]);
+	begin_chain(&t, "own_segments", "output", -300);
+	buf_printf(out, "meta priority %x:%x notrack\n}\n}\n", SEGMENT_PRIORITY >> 16,
+		   SEGMENT_PRIORITY & 0xffff);
+}
+
+void reach_rules_write_silent(const struct cidr *ranges, size_t count, bool v6, struct buf *out)
+{
+	const char *ip = v6 ? "ip6" : "ip";
+	char text[CIDR_TEXT_MAX];
+	size_t written = 0;
+
+	buf_printf(out, "flush set %s " TABLE " silent\n", ip);
+	for (size_t i = 0; i < count; i++) {
+		if (ip_is_v6(&ranges[i].ip) != v6)
+			continue;
+		if (written++ == 0)
+			buf_printf(out, "add element %s " TABLE " silent { ", ip);
+		buf_printf(out, "%s, ", cidr_text_short(&ranges[i], text));
+	}
+	if (written > 0)
+		buf_add_str(out, "}\n");
+}
