@@ -15,6 +15,7 @@
 #include "daemon/client/terminal.h"
 #include "lab/damaged_disk.h"
 #include "lab/grey_network.h"
+#include "lab/network.h"
 #include "lab/throttle.h"
 #include "lab/traced_disk.h"
 
@@ -110,6 +111,8 @@ struct err *fault_find_node(struct cluster *c, const char *name, const struct to
 	if (strcmp(name, "leader") == 0)
 		TRY(await_leader(c, &name));
 	for (size_t i = 0; i < t->node_count; i++) {
+		if (strcmp(t->nodes[i].name, t->nodes[i].machine) != 0)
+			continue; /* The agent of a master. */
 		if (strcmp(t->nodes[i].name, name) == 0) {
 			*ret = &t->nodes[i];
 			return NULL;
@@ -224,6 +227,21 @@ static struct err *signal_if_running(struct cluster *c, const struct topology_no
 	return NULL;
 }
 
+/* The second daemon of a master that runs pods; NULL for other machines. */
+static const struct topology_node *find_second_daemon(const struct cluster *c,
+						      const struct topology_node *n)
+{
+	return n->master ? topology_find_agent(&c->topology, n) : NULL;
+}
+
+static struct err *signal_daemons(struct cluster *c, const struct topology_node *n, int number)
+{
+	const struct topology_node *second = find_second_daemon(c, n);
+
+	TRY(send_signal(c, n, number));
+	return second == NULL ? NULL : signal_if_running(c, second, number);
+}
+
 /* Its link keeps its carrier, so that neither side is told. */
 static struct err *set_connected(const struct topology *t, const struct topology_node *n,
 				 bool connected)
@@ -294,13 +312,17 @@ static struct err *forgive_lost_link(const struct topology *t, const struct topo
 static struct err *power_off(struct cluster *c, const struct topology_node *n)
 {
 	const struct topology *t = &c->topology;
+	const struct topology_node *agent = topology_find_agent(t, n);
 	scoped_buf link = { 0 }, netns = { 0 };
 
 	TRY(forgive_lost_link(t, n, set_connected(t, n, false)));
 	TRY(throttle_end(c, n));
 	TRY(signal_if_running(c, n, SIGKILL));
-	if (!n->master)
-		TRY(host_leftovers_remove(cluster_path(c, "%s", n->name), cluster_cgroup(c, n)));
+	if (agent != NULL) {
+		TRY(signal_if_running(c, agent, SIGKILL));
+		TRY(host_leftovers_remove(cluster_path(c, "%s", agent->name),
+					  cluster_cgroup(c, n)));
+	}
 	buf_printf(&link, "link delete %s\n", n->fabric_if);
 	TRY(forgive_lost_link(t, n, host_ip(t->fabric, &link)));
 	buf_printf(&netns, "netns delete %s\n", n->netns);
@@ -312,7 +334,7 @@ static struct err *repair_machine(struct cluster *c, const struct topology_node 
 {
 	if (is_half_built(c, n))
 		TRY(power_off(c, n));
-	TRY(cluster_build_network(&c->topology, n));
+	TRY(lab_network_build_machine(&c->topology, n));
 	TRY(set_connected(&c->topology, n, true));
 	TRY(grey_network_end(&c->topology, n));
 	TRY(throttle_end(c, n));
@@ -336,7 +358,7 @@ static struct err *count_voters(struct cluster *c, const struct topology_node *s
 	TRY(query_masters(&masters, &q));
 	for (size_t i = 0; i < q.count; i++)
 		*ret += q.masters[i].answer != NULL ||
-			strcmp(q.masters[i].name, starting->name) == 0;
+			strcmp(q.masters[i].name, starting->machine) == 0;
 	return NULL;
 }
 
@@ -350,7 +372,7 @@ static struct err *start_machines(struct cluster *c, const struct topology_node 
 }
 
 /* Waiting without a majority would hold the lock that the command for the next master needs. */
-static struct err *heal(struct cluster *c, const struct topology_node *n)
+static struct err *heal_daemon(struct cluster *c, const struct topology_node *n)
 {
 	size_t voters = 0;
 
@@ -362,6 +384,14 @@ static struct err *heal(struct cluster *c, const struct topology_node *n)
 		return start_machines(c, n, 1);
 	progress("%s will be ready when a majority of the masters is back", n->name);
 	return cluster_start_nodes(c, n, 1, false);
+}
+
+static struct err *heal(struct cluster *c, const struct topology_node *n)
+{
+	const struct topology_node *second = find_second_daemon(c, n);
+
+	TRY(heal_daemon(c, n));
+	return second == NULL ? NULL : heal_daemon(c, second);
 }
 
 struct err *fault_heal_all(struct cluster *c)
@@ -385,9 +415,9 @@ struct err *fault_cause_with(struct cluster *c, enum fault fault, const struct t
 			       faults[fault].name);
 	switch (fault) {
 	case FAULT_KILL:
-		return send_signal(c, n, SIGKILL);
+		return signal_daemons(c, n, SIGKILL);
 	case FAULT_PAUSE:
-		return send_signal(c, n, SIGSTOP);
+		return signal_daemons(c, n, SIGSTOP);
 	case FAULT_PARTITION:
 	case FAULT_DEAF:
 	case FAULT_MUTE:

@@ -28,6 +28,8 @@ cli_libcli_a_SOURCES += \
 	lab/grey_network.h \
 	lab/images.c \
 	lab/images.h \
+	lab/network.c \
+	lab/network.h \
 	lab/throttle.c \
 	lab/throttle.h \
 	lab/traced_disk.c \

@@ -98,8 +98,8 @@ static struct host_daemon describe_throttle(struct cluster *c, const struct topo
 
 	return (struct host_daemon){
 		.name = "the throttle",
-		.pid_file = cluster_path(c, "run/%s.slow.pid", n->name),
-		.log_file = cluster_path(c, "log/%s.slow.log", n->name),
+		.pid_file = cluster_path(c, "run/%s.slow.pid", n->machine),
+		.log_file = cluster_path(c, "log/%s.slow.log", n->machine),
 		.argv = memcpy(arena_alloc(&c->arena, sizeof(words)), words, sizeof(words)),
 	};
 }

@@ -20,6 +20,7 @@
 #include "cli/client/find.h"
 #include "cli/lab_directory/cluster.h"
 #include "lab/images.h"
+#include "lab/network.h"
 #include "daemon/config/config_file.h"
 #include "daemon/identity.h"
 #include "store/witness/witness_identity.h"
@@ -39,36 +40,18 @@ struct up_tuning {
 #define API_PORT         6443
 #define ETCD_PORT        2379
 
-static bool is_network_free(const struct topology *t)
-{
-	return !host_network_used(t->prefix, t->host_if) &&
-	       !host_network_used(t->prefix_v6, t->host_if);
-}
-
-static struct err *choose_network(struct cluster *c, struct topology_size size)
-{
-	unsigned wanted = topology_network_wanted(c->dir);
-
-	for (unsigned i = 0; i < TOPOLOGY_NETWORKS; i++) {
-		topology_fill(&c->topology, c->dir, (wanted + i) % TOPOLOGY_NETWORKS, size);
-		if (is_network_free(&c->topology))
-			return NULL;
-	}
-	return err_new(ERR_CONFLICT, "every network of 198.18.0.0/15 is in use on this machine");
-}
-
 /* Sizes from the command line; -1 = not given. */
 struct up_size {
 	long masters, agents, hollow;
 	const char *family; /* NULL = not given. */
-	bool witness;
+	bool witness, masters_run_pods, open_network;
 };
 
 #define HOLLOW_PROGRESS     1000 /* Certificates between two messages. */
 #define DEFAULT_RANGE_NODES 256  /* So many nodes have a part of the default range of pods. */
 #define AGENTS_DEFAULT      2
 
-static struct err *write_cluster_file(struct cluster *c, const char *name)
+static struct err *write_cluster_file(struct cluster *c, const char *name, bool open_network)
 {
 	const struct topology *t = &c->topology;
 	scoped_buf text = { 0 };
@@ -76,12 +59,17 @@ static struct err *write_cluster_file(struct cluster *c, const char *name)
 	buf_printf(&text,
 		   "{\"cluster\":\"%s\",\"tag\":\"%s\",\"network\":%u,\"masters\":%zu,"
 		   "\"agents\":%zu,\"hollow\":%zu",
-		   name, t->tag, t->network, t->master_count, t->agent_count, t->hollow_count);
+		   name, t->tag, t->network, t->master_count,
+		   t->agent_count - (t->masters_run_pods ? t->master_count : 0), t->hollow_count);
 	/* Versions that do not know the key accept clusters with IPv4. */
 	if (t->family != TOPOLOGY_IPV4)
 		buf_printf(&text, ",\"ipFamily\":\"%s\"", topology_family_name(t->family));
 	if (t->has_witness)
 		buf_add_str(&text, ",\"witness\":true");
+	if (t->masters_run_pods)
+		buf_add_str(&text, ",\"mastersRunPods\":true");
+	if (open_network)
+		buf_add_str(&text, ",\"openNetwork\":true");
 	buf_add_str(&text, "}\n");
 	TRY(file_replace_durably(cluster_path(c, "cluster.json"), buf_bytes(&text), 0644));
 	if (c->built)
@@ -97,6 +85,7 @@ static struct err *change_size(struct cluster *c, const struct up_size *requeste
 {
 	struct topology_size size = cluster_file_size(&c->file);
 	const char *name = arena_strdup(&c->arena, c->file.cluster);
+	const bool open_network = c->file.open_network || requested->open_network;
 
 	if (requested->masters >= 0 && requested->masters != c->file.masters)
 		return err_new(ERR_CONFLICT,
@@ -114,21 +103,26 @@ static struct err *change_size(struct cluster *c, const struct up_size *requeste
 		size.agents = (size_t)requested->agents;
 	if (requested->hollow > c->file.hollow)
 		size.hollow = (size_t)requested->hollow;
-	if (size.agents == (size_t)c->file.agents && size.hollow == (size_t)c->file.hollow)
+	size.masters_run_pods |= requested->masters_run_pods;
+	if (size.agents == (size_t)c->file.agents && size.hollow == (size_t)c->file.hollow &&
+	    size.masters_run_pods == c->file.masters_run_pods &&
+	    open_network == c->file.open_network)
 		return NULL;
 	topology_fill(&c->topology, c->dir, (unsigned)c->file.network, size);
-	return write_cluster_file(c, name);
+	return write_cluster_file(c, name, open_network);
 }
 
 /* Determines size and addresses of the cluster and saves them in cluster.json. */
 static struct err *plan_cluster(struct cluster *c, const struct up_size *requested)
 {
+	const size_t agents_default = requested->masters_run_pods ? 0 : AGENTS_DEFAULT;
 	struct topology_size size = {
 		requested->masters < 0 ? 3 : (size_t)requested->masters,
-		requested->agents < 0 ? AGENTS_DEFAULT : (size_t)requested->agents,
+		requested->agents < 0 ? agents_default : (size_t)requested->agents,
 		requested->hollow < 0 ? 0 : (size_t)requested->hollow,
 		TOPOLOGY_IPV4,
 		requested->witness,
+		requested->masters_run_pods,
 	};
 
 	if (requested->family != NULL && !topology_family_parse(requested->family, &size.family))
@@ -137,43 +131,21 @@ static struct err *plan_cluster(struct cluster *c, const struct up_size *request
 			       requested->family);
 	if (c->built)
 		return change_size(c, requested);
-	TRY(choose_network(c, size));
-	return write_cluster_file(c, arena_printf(&c->arena, "%s-%016llx", c->topology.tag,
-						  (unsigned long long)rand_secure_u64()));
-}
-
-struct err *cluster_build_network(const struct topology *t, const struct topology_node *n)
-{
-	scoped_buf root = { 0 }, fabric = { 0 }, node = { 0 };
-
-	if (host_netns_exists(n->netns))
-		return NULL;
-	topology_node_commands(t, n, &root, &fabric, &node);
-	TRY(host_ip(NULL, &root));
-	TRY(host_ip(t->fabric, &fabric));
-	return host_ip(n->netns, &node);
+	TRY(lab_network_choose(&c->topology, c->dir, size));
+	return write_cluster_file(c,
+				  arena_printf(&c->arena, "%s-%016llx", c->topology.tag,
+					       (unsigned long long)rand_secure_u64()),
+				  requested->open_network);
 }
 
 /* A network counts as used once this machine has an address in it, so one lock covers both. */
 static struct err *plan_and_build_fabric(struct cluster *c, const struct up_size *size)
 {
-	const struct topology *t = &c->topology;
-	scoped_buf root = { 0 }, fabric = { 0 };
 	scoped_fd lock = -1;
 
 	TRY(host_networks_lock(&lock));
 	TRY(plan_cluster(c, size));
-	if (host_netns_exists(t->fabric))
-		return NULL;
-	if (!is_network_free(t))
-		return err_new(
-			ERR_CONFLICT,
-			"the network of this cluster, that of %s, is in use on this machine; "
-			"if another cluster has it, stop that with 'tripod lab down'",
-			t->virtual_ip);
-	topology_fabric_commands(t, &root, &fabric);
-	TRY(host_ip(NULL, &root));
-	return host_ip(t->fabric, &fabric);
+	return lab_network_build_fabric(&c->topology);
 }
 
 /*
@@ -408,7 +380,7 @@ static struct err *issue_agent(struct cluster *c, const struct topology_node *n,
 	const char *pki = cluster_path(c, "pki"), *out = cluster_path(c, "%s/pki", n->name);
 
 	if (hollow == 0)
-		return identity_issue_node(pki, n->name, n->address, out);
+		return identity_issue_node(pki, n->machine, n->address, out);
 	for (size_t done = 0; done < hollow; done += HOLLOW_PROGRESS) {
 		if (done > 0)
 			progress("%zu of %zu hollow nodes have certificates", done, hollow);
@@ -479,7 +451,7 @@ static struct err *write_agent_config(struct cluster *c, const struct topology_n
 	for (size_t i = 0; i < t->master_count; i++)
 		value_append(&c->arena, &masters,
 			     value_str(arena_address(&c->arena, t->nodes[i].address, API_PORT)));
-	value_set_str(&c->arena, &config, "name", n->name);
+	value_set_str(&c->arena, &config, "name", n->machine);
 	set_text(c, &config, "dir", cluster_path(c, "%s", n->name));
 	set_text(c, &config, "pki", cluster_path(c, "%s/pki", n->name));
 	set_text(c, &config, "address", join_addresses(c, n->address, n->other_address));
@@ -520,16 +492,15 @@ static void on_ready(const char *name)
 }
 
 /* Appends the end of the daemons' logs to the error. */
-static struct err *add_logs(struct cluster *c, struct err *e, const char *const *names,
+static struct err *add_logs(struct cluster *c, struct err *e, const char *const *logs,
 			    const pid_t *pids, size_t n)
 {
 	if (e == NULL)
 		return NULL;
 	for (size_t i = 0; i < n; i++) {
 		if (pids[i] != 0)
-			fprintf(stderr, "--- log/%s.log ends with:\n%s\n", names[i],
-				host_tail(&c->arena, cluster_path(c, "log/%s.log", names[i]),
-					  1500));
+			fprintf(stderr, "--- log/%s ends with:\n%s\n", basename(logs[i]),
+				host_tail(&c->arena, logs[i], 1500));
 	}
 	return e;
 }
@@ -538,15 +509,16 @@ static struct err *add_logs(struct cluster *c, struct err *e, const char *const 
 static struct err *start_and_wait(struct cluster *c, int notify_fd, struct host_daemon *daemons,
 				  const size_t *which, size_t n)
 {
-	const char *names[TOPOLOGY_NODES_MAX] = { NULL };
+	const char *names[TOPOLOGY_NODES_MAX] = { NULL }, *logs[TOPOLOGY_NODES_MAX] = { NULL };
 	pid_t pids[TOPOLOGY_NODES_MAX] = { 0 };
 
 	for (size_t i = 0; i < n; i++) {
 		names[i] = daemons[which[i]].name;
+		logs[i] = daemons[which[i]].log_file;
 		TRY(host_daemon_start(&daemons[which[i]], &pids[i]));
 	}
 	return add_logs(c, host_notify_wait(notify_fd, names, pids, n, READY_TIMEOUT_MS, on_ready),
-			names, pids, n);
+			logs, pids, n);
 }
 
 /* `changed`: for each daemon, whether options have changed its configuration. */
@@ -578,7 +550,7 @@ static struct err *start_daemons(struct cluster *c, const bool *changed)
 		e = start_and_wait(c, notify_fd, daemons, missing, missing_count);
 	}
 	for (size_t i = 0; i < older_count && e == NULL; i++) {
-		progress("%s runs %s: restarting it", daemons[older[i]].name,
+		progress("%s runs %s: restarting it", c->topology.nodes[older[i]].name,
 			 changed[older[i]] ? "with other options" : "an older build");
 		e = host_daemons_stop(&daemons[older[i]], 1, STOP_GRACE_MS);
 		if (e == NULL)
@@ -651,6 +623,18 @@ static bool was_store_only(struct cluster *c)
 	return value_true(value_get(&config, "storeOnly"));
 }
 
+/* Whether packets between nodes may have the addresses of pods. [fields: unchecked] */
+static bool sends_pod_addresses(struct cluster *c)
+{
+	struct value config = value_object();
+	const struct value *mode;
+
+	err_free(config_file_read(&c->arena, cluster_path(c, "conf/master-1.json"), &config));
+	mode = value_get(&config, "podNetwork");
+	return value_is(mode, "host-gw") || value_is(mode, "none") ||
+	       value_is(value_get(&config, "cni"), "external");
+}
+
 /* A test cluster has its own address and ports, and options replace values of the document. [fields: unchecked] */
 static struct err *read_seed(const struct call *call, struct value *ret)
 {
@@ -715,7 +699,9 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 	}
 	TRY(write_client_files(c));
 	for (size_t i = 0; i < c->topology.node_count; i++)
-		TRY(cluster_build_network(&c->topology, &c->topology.nodes[i]));
+		TRY(lab_network_build_machine(&c->topology, &c->topology.nodes[i]));
+	if (c->file.open_network || sends_pod_addresses(c))
+		TRY(lab_network_open(&c->topology));
 	if (tuning->seed.len > 0)
 		TRY(apply_seed(c, &tuning->seed, changed));
 	return start_daemons(c, changed);
@@ -736,10 +722,11 @@ static const char *quote_word(struct arena *a, const char *word)
 /* The API of such a cluster is still of use, so this is no error. */
 static void warn_of_obstacles(struct cluster *c)
 {
-	const struct preflight_node node = { .dir = cluster_path(c, "agent-1"),
-					     .cgroup = arena_printf(&c->arena, "/%s",
-								    c->topology.tag),
-					     .own_bridge = true };
+	const struct preflight_node node = {
+		.dir = cluster_path(c, "%s", c->topology.nodes[c->topology.master_count].name),
+		.cgroup = arena_printf(&c->arena, "/%s", c->topology.tag),
+		.own_bridge = true
+	};
 	const char *obstacles =
 		preflight_find_obstacles(&c->arena, &node, &(struct preflight_progress){ 0 });
 
@@ -774,7 +761,9 @@ struct err *run_lab_up(struct call *call)
 				.hollow =
 					call_has(call, "hollow") ? call_number(call, "hollow") : -1,
 				.family = call_text(call, "ip-family"),
-				.witness = call_has(call, "witness") };
+				.witness = call_has(call, "witness"),
+				.masters_run_pods = call_has(call, "masters-run-pods"),
+				.open_network = call_has(call, "open-network") };
 	struct up_tuning tuning = { .history_ms = call_number(call, "revision-retention"),
 				    .quota_bytes = call_number(call, "quota-bytes"),
 				    .node_grace_ms = call_number(call, "node-grace"),
@@ -804,7 +793,7 @@ struct err *run_lab_up(struct call *call)
 			       "must run as root, because it creates network namespaces");
 	TRY(cluster_open(&c, masters_lab_dir(call), true));
 	tuning.store_only |= was_store_only(&c);
-	if (tuning.store_only && (size.agents > 0 || size.hollow > 0))
+	if (tuning.store_only && (size.agents > 0 || size.hollow > 0 || size.masters_run_pods))
 		e = err_new(
 			ERR_CONFLICT,
 			"this cluster was started with '--store-only', so it cannot have nodes");

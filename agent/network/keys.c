@@ -18,6 +18,12 @@ enum network_backend network_keys_backend(const struct config_agent *keys)
 	return NETWORK_HOST_GW;
 }
 
+bool network_keys_have_default_backend(const struct config_agent *keys)
+{
+	return network_keys_backend(keys) == NETWORK_AUTO &&
+	       value_get(&keys->values, "podNetwork") == NULL;
+}
+
 const char *network_keys_address(const struct config_agent *keys, bool v6)
 {
 	return host_is_v6(keys->address) == v6 ? keys->address : keys->other_address;

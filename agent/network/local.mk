@@ -76,6 +76,10 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/pod/link_state.h \
 	agent/network/pod/netns_name.c \
 	agent/network/pod/netns_name.h \
+	agent/network/pod/path.c \
+	agent/network/pod/path.h \
+	agent/network/pod/path_sockets.c \
+	agent/network/pod/path_sockets.h \
 	agent/network/pod/pod_bridge.c \
 	agent/network/pod/pod_bridge.h \
 	agent/network/pod/pod_sources.c \
@@ -169,6 +173,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/lib/sample.h \
 	tests/unit/agent/change_times.c \
 	tests/unit/agent/cni.c \
+	tests/unit/agent/path.c \
 	tests/unit/agent/dns.c \
 	tests/unit/agent_network/departure.c \
 	tests/unit/agent_network/dns_cache.c \

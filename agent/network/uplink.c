@@ -10,6 +10,7 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
+#include "agent/network/pod/cni.h"
 #include "agent/network/uplink.h"
 #include "agent/network/wireguard/wireguard.h"
 #include "base/cause/cause.h"
@@ -79,20 +80,42 @@ static struct err *find_devices(const struct config_agent *keys, struct uplink *
 	return NULL;
 }
 
-/* A pod's packet must fit the link between nodes, including the headers of a tunnel. */
-static void find_mtu(const struct config_agent *keys, struct uplink *u)
+/* 0 if the device does not exist. */
+static unsigned read_mtu(const char *device, bool *ret_running)
 {
 	scoped_fd fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct ifreq request = { 0 };
 
-	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", u->device);
-	u->mtu = 1500;
-	if (fd >= 0 && ioctl(fd, SIOCGIFMTU, &request) == 0 && request.ifr_mtu > 0)
-		u->mtu = (unsigned)request.ifr_mtu;
+	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", device);
+	*ret_running =
+		ioctl(fd, SIOCGIFFLAGS, &request) == 0 && (request.ifr_flags & IFF_RUNNING) != 0;
+	return ioctl(fd, SIOCGIFMTU, &request) == 0 ? (unsigned)request.ifr_mtu : 0;
+}
+
+/*
+ * Pods that began under host-gw have the MTU of the link. A bridge drops their large packets to a pod with a smaller one
+ * without a word, so new pods get the same while those run. A router, as before the tunnel, tells the sender.
+ */
+static bool has_pods_of_mtu(unsigned mtu)
+{
+	bool has_ports;
+
+	return read_mtu(CNI_BRIDGE, &has_ports) == mtu && has_ports;
+}
+
+/* A pod's packet must fit the link between nodes, including the headers of a tunnel. */
+static void find_mtu(const struct config_agent *keys, struct uplink *u)
+{
+	bool is_running;
+	const unsigned link_mtu = read_mtu(u->device, &is_running) ?: 1500;
+
+	u->mtu = link_mtu;
 	if (network_has_vxlan(network_keys_backend(keys)))
 		u->mtu -= VXLAN_BYTES + (network_keys_address(keys, false) == NULL ? V6_BYTES : 0);
 	if (network_keys_backend(keys) == NETWORK_WIREGUARD)
 		u->mtu = wireguard_mtu(u->mtu, network_keys_address(keys, true) != NULL);
+	if (network_keys_backend(keys) == NETWORK_AUTO && has_pods_of_mtu(link_mtu))
+		u->mtu = link_mtu;
 }
 
 struct err *uplink_find(const struct config_agent *keys, struct uplink *ret)

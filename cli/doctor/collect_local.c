@@ -53,7 +53,7 @@ static void add_test_cluster(struct collection *c, const char *conf)
 
 		if (strcmp(entry->d_name + strlen(name), ".json") != 0)
 			continue;
-		if (strstr(name, "agent-") == name)
+		if (strstr(name, "agent") != NULL)
 			add_machine(c, name, "", file);
 		else if (strstr(name, "master-") == name || strcmp(name, "witness") == 0)
 			add_machine(c, name, file, "");

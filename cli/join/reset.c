@@ -125,7 +125,7 @@ static struct err *remove_links(struct config_agent *c)
 	TRY(link_state_read(&(struct map){ 0 }, &c->arena, &state));
 	for (size_t i = 0; i < state.route_count; i++)
 		TRY(link_change_apply((struct link_change){ LINK_ROUTE, .remove = true,
-							    .to = state.routes[i],
+							    .to = state.routes[i].to,
 							    .protocol = ROUTES_PROTOCOL }));
 	remove_from_lo(c->cluster_dns);
 	return NULL;

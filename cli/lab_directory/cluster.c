@@ -33,7 +33,8 @@ static struct err *lock_dir(struct cluster *c, bool create)
 struct topology_size cluster_file_size(const struct cluster_file *file)
 {
 	struct topology_size size = { (size_t)file->masters, (size_t)file->agents,
-				      (size_t)file->hollow, TOPOLOGY_IPV4, file->witness };
+				      (size_t)file->hollow,  TOPOLOGY_IPV4,
+				      file->witness,         file->masters_run_pods };
 
 	if (file->ip_family != NULL)
 		(void)topology_family_parse(file->ip_family, &size.family);
@@ -113,7 +114,7 @@ void cluster_close(struct cluster *c)
 
 const char *cluster_cgroup(struct cluster *c, const struct topology_node *n)
 {
-	return arena_printf(&c->arena, "/%s/%s", c->topology.tag, n->name);
+	return arena_printf(&c->arena, "/%s/%s", c->topology.tag, n->machine);
 }
 
 struct host_daemon cluster_daemon(struct cluster *c, const struct topology_node *n,
@@ -129,7 +130,7 @@ struct host_daemon cluster_daemon(struct cluster *c, const struct topology_node 
 	argv[i++] = "--config";
 	argv[i++] = cluster_path(c, "conf/%s.json", n->name); /* Last: host_daemon_pid. */
 	return (struct host_daemon){
-		.name = n->name,
+		.name = n->machine,
 		.netns = n->netns,
 		.pid_file = cluster_path(c, "run/%s.pid", n->name),
 		.log_file = cluster_path(c, "log/%s.log", n->name),

@@ -47,9 +47,6 @@ const char *cluster_cgroup(struct cluster *c, const struct topology_node *n);
 /* Describes how a node's daemon is started and later found again. */
 struct host_daemon cluster_daemon(struct cluster *c, const struct topology_node *n,
 				  const char *notify);
-/* Creates the namespace of a node, unless it exists. (up.c) */
-struct err *cluster_build_network(const struct topology *t,
-				  const struct topology_node *n) MUST_CHECK;
 /* Starts those of their daemons that do not run. waits: until they are ready. (up.c) */
 struct err *cluster_start_nodes(struct cluster *c, const struct topology_node *nodes, size_t count,
 				bool waits) MUST_CHECK;

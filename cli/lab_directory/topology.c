@@ -51,6 +51,7 @@ static void fill_node(struct topology *t, bool master, unsigned host, const char
 	memcpy(tag, t->tag, sizeof(tag));
 	n->master = master;
 	snprintf(n->name, sizeof(n->name), "%s", name);
+	snprintf(n->machine, sizeof(n->machine), "%s", name);
 	snprintf(n->netns, sizeof(n->netns), "%s-%s", tag, name);
 	snprintf(n->link_address, sizeof(n->link_address), "02:00:00:%02x:%02x:%02x",
 		 (t->network >> 8) & 0xff, t->network & 0xff, host & 0xff);
@@ -72,6 +73,18 @@ static void fill_nodes(struct topology *t, bool master, size_t count)
 	}
 }
 
+static void add_agents_of_masters(struct topology *t)
+{
+	for (unsigned i = 0; i < t->master_count; i++) {
+		struct topology_node *n = &t->nodes[t->node_count++];
+
+		*n = t->nodes[i];
+		n->master = false;
+		snprintf(n->name, sizeof(n->name), "master-%u-agent", i + 1);
+		t->agent_count++;
+	}
+}
+
 void topology_fill(struct topology *t, const char *dir, unsigned network, struct topology_size size)
 {
 	ASSERT(size.masters <= TOPOLOGY_MASTERS_MAX);
@@ -81,7 +94,8 @@ void topology_fill(struct topology *t, const char *dir, unsigned network, struct
 				.master_count = size.masters,
 				.agent_count = size.agents,
 				.hollow_count = size.hollow,
-				.has_witness = size.witness };
+				.has_witness = size.witness,
+				.masters_run_pods = size.masters_run_pods };
 	snprintf(t->tag, sizeof(t->tag), "tp%06x", crc32c(0, dir, strlen(dir)) & 0xffffff);
 	snprintf(t->fabric, sizeof(t->fabric), "%s-fabric", t->tag);
 	snprintf(t->host_if, sizeof(t->host_if), "%s-h", t->tag);
@@ -91,6 +105,8 @@ void topology_fill(struct topology *t, const char *dir, unsigned network, struct
 	if (t->family == TOPOLOGY_DUAL)
 		format_address(t, true, 10, t->other_virtual_ip);
 	fill_nodes(t, true, size.masters);
+	if (size.masters_run_pods)
+		add_agents_of_masters(t);
 	fill_nodes(t, false, size.agents);
 	if (size.hollow > 0) {
 		snprintf(t->nodes[t->node_count].fabric_if, sizeof(t->nodes[0].fabric_if),
@@ -102,6 +118,15 @@ void topology_fill(struct topology *t, const char *dir, unsigned network, struct
 			 "witness");
 		fill_node(t, true, 19, "witness");
 	}
+}
+
+const struct topology_node *topology_find_agent(const struct topology *t,
+						const struct topology_node *n)
+{
+	for (size_t i = 0; i < t->node_count; i++)
+		if (!t->nodes[i].master && strcmp(t->nodes[i].machine, n->machine) == 0)
+			return &t->nodes[i];
+	return NULL;
 }
 
 static void add_address(const char *address, const char *device, struct buf *out)
@@ -156,4 +181,41 @@ void topology_node_commands(const struct topology *t, const struct topology_node
 		if (has_family(t, v6))
 			buf_printf(out_node, "route add default via %s\n", host);
 	}
+}
+
+static const char *find_address(const struct topology_node *n, bool v6)
+{
+	return host_is_v6(n->address) == v6 ? n->address : v6 ? n->other_address : "";
+}
+
+static void add_source_rules(const struct topology *t, bool v6, struct buf *out)
+{
+	const char *ip = v6 ? "ip6" : "ip";
+	char host[40];
+
+	format_address(t, v6, 1, host);
+	buf_printf(out, "%s saddr %s drop\n", ip, host);
+	for (const struct topology_node *n = t->nodes; n < t->nodes + t->node_count; n++)
+		if (find_address(n, v6)[0] != '\0' && strcmp(n->name, n->machine) == 0)
+			buf_printf(out, "%s saddr %s iifname != %s drop\n", ip, find_address(n, v6),
+				   n->fabric_if);
+	if (v6)
+		buf_printf(out, "ip6 saddr != { ::, fe80::/10, %s::/64 } drop\n", t->prefix_v6);
+	else
+		buf_printf(out, "ip saddr != %s.0/24 drop\n", t->prefix);
+}
+
+void topology_source_check(const struct topology *t, struct buf *out)
+{
+	/* The ports of all machines that the cluster may ever have. Others are those of clients and routers. */
+	buf_add_str(out, "table " TOPOLOGY_SOURCES " {\nchain forward {\n"
+			 "type filter hook forward priority 0\niifname != { hollow, witness");
+	for (unsigned i = 1; i <= TOPOLOGY_MASTERS_MAX; i++)
+		buf_printf(out, ", m%u", i);
+	for (unsigned i = 1; i <= TOPOLOGY_AGENTS_MAX; i++)
+		buf_printf(out, ", a%u", i);
+	buf_add_str(out, " } accept\n");
+	add_source_rules(t, false, out);
+	add_source_rules(t, true, out);
+	buf_add_str(out, "}\n}\n");
 }

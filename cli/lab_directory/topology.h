@@ -13,6 +13,8 @@
  * /24 of a cluster is chosen by a hash of its directory; if the machine already uses it, the next
  * free one is taken. IPv6 addresses end with the same number, in a /64 of 2001:2::/48, which RFC 5180 reserves
  * for tests; with both families there are two virtual IPs.
+ *
+ * A master that runs pods has two entries, one for each daemon, with the same machine, namespace and addresses.
  */
 #ifndef CLI_LAB_DIRECTORY_TOPOLOGY_H
 #define CLI_LAB_DIRECTORY_TOPOLOGY_H
@@ -21,16 +23,18 @@
 
 #define TOPOLOGY_MASTERS_MAX CLUSTER_FILE_MASTERS_MAX
 #define TOPOLOGY_AGENTS_MAX  100
-#define TOPOLOGY_NODES_MAX   (TOPOLOGY_MASTERS_MAX + TOPOLOGY_AGENTS_MAX + 2)
+#define TOPOLOGY_NODES_MAX   (2 * TOPOLOGY_MASTERS_MAX + TOPOLOGY_AGENTS_MAX + 2)
 #define TOPOLOGY_HOLLOW_MAX  10000
 #define TOPOLOGY_NETWORKS    512
 #define TOPOLOGY_HOST_PORT   "host" /* The end of this machine's veth in the fabric. */
+#define TOPOLOGY_SOURCES     "bridge tripod_sources" /* A table of nftables in the fabric. */
 
 enum topology_family { TOPOLOGY_IPV4, TOPOLOGY_IPV6, TOPOLOGY_DUAL };
 
 struct topology_node {
-	char name[24];      /* "master-1", "agent-2" */
-	char netns[40];     /* "tp1a2b3c-master-1" */
+	char name[24];    /* Of the daemon and its files: "master-1", "master-1-agent", "agent-2" */
+	char machine[24]; /* Also the name of its member and Node: "master-1", "agent-2" */
+	char netns[40];   /* "tp1a2b3c-master-1" */
 	char fabric_if[16]; /* The veth's end in the fabric: "m1", "a12". */
 	char link_address
 		[18]; /* Of eth0. It outlasts a power cut, as that of a real machine does. */
@@ -50,23 +54,27 @@ struct topology {
 	char virtual_ip[40];
 	char other_virtual_ip[40]; /* TOPOLOGY_DUAL: the IPv6 address; else "". */
 	struct topology_node nodes[TOPOLOGY_NODES_MAX]; /* Masters, agents, hollow, witness. */
-	size_t node_count, master_count, agent_count;
+	size_t node_count, master_count;
+	size_t agent_count;  /* With those of the masters, which come first. */
 	size_t hollow_count; /* Nodes in the hollow process; 0 = no such process. */
-	bool has_witness;
+	bool has_witness, masters_run_pods;
 };
 
 /* The preferred one of the 512 networks, from the directory's absolute path. */
 unsigned topology_network_wanted(const char *dir);
 struct topology_size {
-	size_t masters, agents, hollow;
+	size_t masters, agents, hollow; /* agents: without those of masters. */
 	enum topology_family family;
-	bool witness;
+	bool witness, masters_run_pods;
 };
 /* "ipv4", "ipv6", "dual". Returns false for another text. */
 bool topology_family_parse(const char *text, enum topology_family *ret);
 const char *topology_family_name(enum topology_family family);
 void topology_fill(struct topology *t, const char *dir, unsigned network,
 		   struct topology_size size);
+/* The agent on the machine of `n`, which may be `n` itself; NULL if there is none. */
+const struct topology_node *topology_find_agent(const struct topology *t,
+						const struct topology_node *n);
 
 /*
  * Commands for `ip -batch`, in order. The fabric first, then a node: namespaces, the bridge, veths,
@@ -78,5 +86,10 @@ void topology_fabric_commands(const struct topology *t, struct buf *out_root,
  * master, the virtual IP on lo. */
 void topology_node_commands(const struct topology *t, const struct topology_node *n,
 			    struct buf *out_root, struct buf *out_fabric, struct buf *out_node);
+/*
+ * Commands of nftables for the fabric. A machine may send from its own address, and from those of the network that belong
+ * to nobody: the virtual IP and load balancers' addresses. Clouds admit these only if they are assigned to the machine.
+ */
+void topology_source_check(const struct topology *t, struct buf *out);
 
 #endif

@@ -49,15 +49,24 @@ static struct err *add_node(struct images_run *r, const char *file)
 	return NULL;
 }
 
-static struct err *add_test_nodes(struct images_run *r, const char *dir)
+/* Those whose files are DIR/conf/PREFIX1SUFFIX.json and so on. */
+static struct err *add_numbered_nodes(struct images_run *r, const char *dir, const char *prefix,
+				      const char *suffix)
 {
 	for (unsigned n = 1;; n++) {
-		const char *file = arena_printf(r->a, "%s/conf/agent-%u.json", dir, n);
+		const char *file =
+			arena_printf(r->a, "%s/conf/%s%u%s.json", dir, prefix, n, suffix);
 
 		if (!config_file_exists(file))
 			return NULL;
 		TRY(add_node(r, file));
 	}
+}
+
+static struct err *add_test_nodes(struct images_run *r, const char *dir)
+{
+	TRY(add_numbered_nodes(r, dir, "master-", "-agent"));
+	return add_numbered_nodes(r, dir, "agent-", "");
 }
 
 /* An agent serves its images only at a local socket. */

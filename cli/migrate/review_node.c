@@ -79,7 +79,7 @@ void review_node(const struct migrant *m, struct findings *f)
 		metadata_annotation(&m->value, "flannel.alpha.coreos.com/backend-type");
 
 	review_labels_and_taints(m, f);
-	if (backend != NULL && !value_is(backend, "host-gw"))
+	if (backend != NULL && !value_is(backend, "host-gw") && !value_is(backend, "vxlan"))
 		findings_add(f, FINDING_POD_NETWORK, m->name, value_cstr(m->a, backend));
 	if (k3s_arguments == NULL)
 		return;

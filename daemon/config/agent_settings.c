@@ -80,25 +80,30 @@ char *agent_settings_update(struct agent_settings *s, const char *json,
 	scoped_arena a = { 0 };
 	scoped_buf note = { 0 };
 	scoped_err struct err *e = json_parse(&a, BYTES_STR(json), &layers);
-	const struct value *network = e == NULL ? value_get(&layers, "podNetwork") : NULL;
+	const struct config_key *network = config_key_find(BYTES_STR("podNetwork"));
 	scoped_err struct err *not_applied = NULL;
-	const char *pending, *own_network;
+	const char *pending, *own_network, *masters_network = NULL;
 	struct value own;
 	char *text;
 
-	if (e == NULL)
+	if (e == NULL) {
+		const struct value named = config_value_of(&layers, network);
+
 		values = config_layers_merge(&a, &s->file.values, &layers, &problems);
+		masters_network = value_cstr(&a, &named);
+	}
 	values = read_canonical(&a, &values);
 	not_applied = apply_live_keys(s, &values, reconfigure, data);
 	pending = config_list_pending(&a, &s->started->values, &values);
 	order_restart_note_pending(pending);
 	if (e == NULL)
 		e = save_copy(&a, s->file.dir, json, pending[0] != '\0');
-	own = config_value_of(&values, config_key_find(BYTES_STR("podNetwork")));
+	own = config_value_of(&values, network);
 	own_network = value_cstr(&a, &own);
-	if (network != NULL && s->started->hollow == 0 && !value_is(network, own_network))
+	if (s->started->hollow == 0 && masters_network != NULL &&
+	    !config_networks_fit(own_network, masters_network))
 		buf_printf(&note, CONFIG_NETWORK_NOTE "%s, but its master has %s; ", own_network,
-			   value_cstr(&a, network));
+			   masters_network);
 	if (not_applied != NULL)
 		buf_printf(&note, "%s; ", not_applied->message);
 	if (e != NULL)

@@ -347,6 +347,8 @@ struct err *cluster_file_load(const char *path, struct cluster_file *ret)
 		{ "agents", KEY_NUMBER, FIELD(agents), .max = 100 },
 		{ "hollow", KEY_NUMBER, FIELD(hollow), .max = 10000 },
 		{ "witness", KEY_FLAG, FIELD(witness) },
+		{ "mastersRunPods", KEY_FLAG, FIELD(masters_run_pods) },
+		{ "openNetwork", KEY_FLAG, FIELD(open_network) },
 		{ 0 },
 	};
 	struct config_reader r = { &ret->arena, path };

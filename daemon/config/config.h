@@ -71,7 +71,7 @@ struct cluster_file {
 	const char *tag;
 	const char *ip_family; /* NULL = IPv4. */
 	int64_t network, masters, agents, hollow;
-	bool witness;
+	bool witness, masters_run_pods, open_network;
 };
 /* Absent: ERR_NOT_FOUND. */
 struct err *cluster_file_load(const char *path, struct cluster_file *ret) MUST_CHECK;

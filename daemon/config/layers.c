@@ -171,3 +171,13 @@ struct err *config_agent_load(const char *path, struct config_agent *ret)
 	merged = config_layers_merge(&a, &file, &layers, &problems);
 	return config_agent_parse(path, &merged, ret);
 }
+
+static bool has_direct_routes(const char *network)
+{
+	return strcmp(network, "auto") == 0 || strcmp(network, "host-gw") == 0;
+}
+
+bool config_networks_fit(const char *a, const char *b)
+{
+	return strcmp(a, b) == 0 || (has_direct_routes(a) && has_direct_routes(b));
+}

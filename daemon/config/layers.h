@@ -11,10 +11,14 @@
 #include "daemon/config/config_reader.h"
 
 #define CONFIG_LAYERS_FILE "settings.json" /* An agent's copy, in its data directory. */
-/* Agents also get their master's `podNetwork` with the layers. If it differs, their note begins so. */
+/* Agents also get their master's `podNetwork` with the layers, unless it is the default. If theirs does not fit, their note
+ * begins so. */
 #define CONFIG_NETWORK_NOTE "has podNetwork "
 /* Begins the last part of the note, before the keys. Other releases read both, so neither may change. */
 #define CONFIG_PENDING_NOTE "pending until a restart: "
+
+/* Whether pods of nodes with these values of `podNetwork` reach each other. */
+bool config_networks_fit(const char *a, const char *b);
 
 /* The result is valid if `file` is: a key that does not fit is left out and gets a member in `problems`. */
 struct value config_layers_merge(struct arena *a, const struct value *file,

@@ -328,6 +328,7 @@ static void read_notification(int fd, const char *const *names, bool *ready, siz
 			seen(names[i]);
 		else
 			read_status(names[i], text, deadline);
+		return; /* The master and the agent of one machine have the same name. */
 	}
 }
 

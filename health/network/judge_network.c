@@ -227,6 +227,13 @@ static const char *advise_mtu(const struct judge *j, const struct value *machine
 				      advice, excess);
 }
 
+/* Agents of an earlier release report only the second. */
+static const struct value *find_mode(const struct value *machine)
+{
+	return value_path(machine, "network.podNetworkInUse")
+		       ?: value_path(machine, "network.podNetwork");
+}
+
 /* A cause that the interfaces of the machine and another one show; NULL: none. */
 static const char *compare_links(const struct mesh *m, const struct value *machine,
 				 const struct value *peers)
@@ -245,17 +252,15 @@ static const char *compare_links(const struct mesh *m, const struct value *machi
 	if (cidr_has(&own, &theirs.ip) != cidr_has(&theirs, &own.ip))
 		return arena_printf(j->a, "their netmasks differ (%s and %s): correct one",
 				    arena_cidr_text(j->a, &own), arena_cidr_text(j->a, &theirs));
-	if (!cidr_has(&own, &theirs.ip) &&
-	    value_is(value_path(machine, "network.podNetwork"), "host-gw"))
+	if (!cidr_has(&own, &theirs.ip) && value_is(find_mode(machine), "host-gw"))
 		return "they are in different subnets, which host-gw does not connect: set "
-		       "podNetwork to vxlan";
+		       "podNetwork to auto";
 	return NULL;
 }
 
 static const char *advise(const struct mesh *m, enum fault fault, const struct value *machine)
 {
-	const struct value *mode = value_path(machine, "network.podNetwork"),
-			   *detour = find_detour(machine);
+	const struct value *mode = find_mode(machine), *detour = find_detour(machine);
 	const char *advice = faults[fault].advice;
 
 	if (fault == FAULT_NAT || fault == FAULT_DELAY)
@@ -276,7 +281,7 @@ static const char *advise(const struct mesh *m, enum fault fault, const struct v
 			 "rule'";
 	else if (advice == NULL)
 		advice = "check 'ip route' and 'ip rule'; if the network drops packets with the "
-			 "addresses of pods, set podNetwork to vxlan";
+			 "addresses of pods, set podNetwork to auto";
 	return advise_between_nodes(m->j, machine, advice);
 }
 

@@ -23,6 +23,8 @@ struct generation {
 static const char *describe_for_agents(struct arena *a, const struct value *settings,
 				       const struct value *of_master)
 {
+	const struct config_key *key = config_key_find(BYTES_STR("podNetwork"));
+	const struct value network = config_value_of(of_master, key);
 	struct value layers = value_object(),
 		     defaults = config_select(a, of_master, CONFIG_AGENT, SCOPE_FIXED);
 
@@ -30,8 +32,9 @@ static const char *describe_for_agents(struct arena *a, const struct value *sett
 		value_remove(&defaults, "podCIDR"); /* It would only cost a restart. */
 	value_set(a, &layers, "settings", config_select(a, settings, CONFIG_AGENT, SCOPE_RESTART));
 	value_set(a, &layers, "defaults", defaults);
-	value_set(a, &layers, "podNetwork",
-		  config_value_of(of_master, config_key_find(BYTES_STR("podNetwork"))));
+	/* The default is left out: during an upgrade, agents of another release have their own. */
+	if (!value_is(&network, key->fallback) || value_get(of_master, key->name) != NULL)
+		value_set(a, &layers, key->name, network);
 	value_sort(value_get(&layers, "settings"));
 	value_sort(value_get(&layers, "defaults"));
 	return arena_json_text(a, &layers);

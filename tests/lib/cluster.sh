@@ -19,6 +19,7 @@ K_CONFIG=$DIR/admin.conf
 K_WRAPPER=(timeout --foreground 300)
 
 . "$tree/tests/lib/hosts/installed.sh"
+. "$tree/tests/lib/strict_network.sh"
 . "$tree/tests/lib/cri.sh"
 [ -z "${BACK_END:-}" ] || cri_isolate "$@"
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # For scripts of tests/e2e that set up machines with `tripod init` and `tripod join`. A machine is a network namespace with directories of its
-# own; all are connected by a bridge, without access to the host.
+# own; all are connected by a bridge, without access to the host. It drops packets with the addresses of pods.
 #
 #   . "$(dirname "$0")/../../lib/machines.sh"
 #   machines_up 3                   machines 1 to 3 with the addresses 10.0.0.1 to 10.0.0.3
@@ -13,6 +13,7 @@ tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # Nodes of the same name have the same cgroup, also those of other scripts.
 [ -n "${OUTER_NAMESPACES:-}" ] || CPU_SHARES=1024 exec "$tree/tests/lib/confine" "$0" "$@"
 . "$tree/tests/lib/check.sh"
+. "$tree/tests/lib/strict_network.sh"
 BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
 PATH=$BUILD:$TOOLS:$PATH
@@ -56,6 +57,8 @@ machines_up() {
 	ip netns add "$TAG-bridge"
 	ip -n "$TAG-bridge" link add br0 type bridge
 	ip -n "$TAG-bridge" link set br0 up
+	# Machines also move to other subnets, and some are behind a router.
+	check_sources "$TAG-bridge" 10.0.0.0/12 192.168.0.0/16 fd00::/31 fd01::/32
 	MACHINES=$1
 	for ((m = 1; m <= MACHINES; m++)); do
 		ip netns add "$TAG-$m"
@@ -67,6 +70,7 @@ machines_up() {
 		*) ip -n "$TAG-$m" addr add "10.0.0.$m/24" dev eth0 ;;
 		esac
 		ip -n "$TAG-$m" link set eth0 up
+		filter_strictly "$TAG-$m"
 		mkdir "$DIR/$m"
 	done
 }

@@ -10,6 +10,7 @@
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$tree/tests/lib/check.sh"
+. "$tree/tests/lib/strict_network.sh"
 BUILD=${BUILD:-$tree/build/release}
 TAG=tpnet$$
 DIR=$(mktemp -d /tmp/tripod-netlab.XXXXXX)
@@ -81,6 +82,7 @@ netlab_up() {
 	ip -n $TAG-fabric link add br0 type bridge
 	ip -n $TAG-fabric addr add 198.18.200.254/24 dev br0
 	ip -n $TAG-fabric link set br0 up
+	[ "$backend" = host-gw ] || check_sources $TAG-fabric 198.18.200.0/24
 	for i in $(seq "$nodes"); do
 		ip netns add $TAG-node-"$i"
 		ip -n $TAG-node-"$i" link set lo up
@@ -88,6 +90,7 @@ netlab_up() {
 		ip -n $TAG-fabric link set n"$i" master br0 up
 		ip -n $TAG-node-"$i" addr add 198.18.200."$i"/24 dev eth0
 		ip -n $TAG-node-"$i" link set eth0 up
+		filter_strictly $TAG-node-"$i"
 		cat >"$DIR/objects/nodes/node-$i" <<-END
 		{"apiVersion":"v1","kind":"Node","metadata":{"name":"node-$i"},"spec":{"podCIDR":"10.244.$i.0/24",
 		"podCIDRs":["10.244.$i.0/24"]},"status":{"addresses":[{"type":"InternalIP","address":"198.18.200.$i"}]}}

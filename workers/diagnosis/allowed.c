@@ -69,7 +69,7 @@ static const char status_pattern[] = "# alarms agents(# name address version cer
 static const char machine_pattern[] =
 	"# name master code device filters clock(#) pod(addresses) disks(# "
 	"path) kernelTables(# name) checks(level subject) "
-	"network(podNetwork cni serviceProxy serviceCIDR clusterDNS "
+	"network(podNetwork podNetworkInUse cni serviceProxy serviceCIDR clusterDNS "
 	"clusterDomain) probes(# type address result device)";
 
 static bool is_number_or_flag(const struct value *v)

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/network/keys.h"
 #include "agent/network/nft.h"
 #include "agent/runtime/cri/cri.h"
 #include "agent/runtime/image/image_index.h"
@@ -229,15 +230,21 @@ static struct value list_unused_archives(struct arena *a, const struct config_ag
 	return list;
 }
 
+/*
+ * `podNetwork` is what nodes must agree on, and masters of an earlier release compare it literally. The default fits their
+ * default, host-gw; a difference would make them take back an upgrade.
+ */
 static void describe_agent(struct arena *a, const struct config_agent *agent, struct value *facts)
 {
-	const struct value network =
-		OBJECT_OF(a, { "podNetwork", value_str(agent->pod_network) },
-			  { "serviceCIDR", value_str(agent->service_cidr) },
-			  { "cni", value_str(agent->cni ?: "builtin") },
-			  { "serviceProxy", value_str(agent->service_proxy ?: "builtin") },
-			  { "clusterDNS", value_str(agent->cluster_dns) },
-			  { "clusterDomain", value_str(agent->cluster_domain) });
+	const bool is_default = network_keys_have_default_backend(agent);
+	const struct value network = OBJECT_OF(
+		a, { "podNetwork", value_str(is_default ? "host-gw" : agent->pod_network) },
+		{ "podNetworkInUse", value_str(agent->pod_network) },
+		{ "serviceCIDR", value_str(agent->service_cidr) },
+		{ "cni", value_str(agent->cni ?: "builtin") },
+		{ "serviceProxy", value_str(agent->service_proxy ?: "builtin") },
+		{ "clusterDNS", value_str(agent->cluster_dns) },
+		{ "clusterDomain", value_str(agent->cluster_domain) });
 
 	value_set(a, facts, "network", value_copy_deep(a, &network));
 	value_set(a, facts, "agentFile", allowed_settings(a, &agent->values));

@@ -15,7 +15,7 @@ struct reader {
 	struct route_state *state;
 	unsigned loopback, vxlan, bridge; /* Indexes; 0 = there is none. */
 	struct buf addresses[3];          /* Of these, as struct ip. */
-	struct buf routes;                /* struct cidr */
+	struct buf routes;                /* struct route_entry */
 };
 
 /* Copies the struct with which a body begins. */
@@ -70,12 +70,15 @@ static void on_route(void *data, uint16_t type, struct bytes body)
 {
 	struct reader *r = data;
 	struct rtmsg h;
-	struct ip to;
+	const unsigned device = netlink_u32(body, sizeof(h), RTA_OIF);
+	struct route_entry entry = { .is_tunnel = device != 0 && device == r->vxlan };
 
-	if (read_header(body, &h, sizeof(h)) && h.rtm_protocol == ROUTES_PROTOCOL &&
-	    h.rtm_table == RT_TABLE_MAIN &&
-	    ip_from_bytes(netlink_attribute(body, sizeof(h), RTA_DST), &to))
-		buf_add(&r->routes, &(struct cidr){ to, h.rtm_dst_len }, sizeof(struct cidr));
+	if (!read_header(body, &h, sizeof(h)) || h.rtm_protocol != ROUTES_PROTOCOL ||
+	    h.rtm_table != RT_TABLE_MAIN ||
+	    !ip_from_bytes(netlink_attribute(body, sizeof(h), RTA_DST), &entry.to.ip))
+		return;
+	entry.to.bits = h.rtm_dst_len;
+	buf_add(&r->routes, &entry, sizeof(entry));
 }
 
 static void on_neighbour(void *data, uint16_t type, struct bytes body)
@@ -129,7 +132,7 @@ struct err *link_state_read(const struct map *ports, struct arena *a, struct rou
 
 	*ret = (struct route_state){ .loose_ports = arena_alloc(a, ports->count * sizeof(char *)) };
 	e = dump_all(&r);
-	ret->route_count = r.routes.len / sizeof(struct cidr);
+	ret->route_count = r.routes.len / sizeof(struct route_entry);
 	ret->routes = arena_dup(a, r.routes.data, r.routes.len);
 	buf_deinit(&r.routes);
 	for (size_t i = 0; i < ARRAY_SIZE(devices); i++) {

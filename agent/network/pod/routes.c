@@ -9,7 +9,7 @@
  * use the same tunnel, which is over IPv6 only if the node has no IPv4 address.
  *
  * NETWORK_AUTO: the device, its neighbours and forwarding entries are the same for all nodes; only the
- * route to a node in the same subnet is direct.
+ * route to a neighbour, a node in the same subnet, may be direct. path.h decides that.
  */
 
 #include "agent/network/pod/cni.h"
@@ -18,9 +18,13 @@
 struct known {
 	char *address; /* Address of the node; "" for a route of the previous run. */
 	char *mac_cidr;
+	struct path path; /* Only that of a neighbour is ever direct. */
 	bool seen;
 	char cidr[];
 };
+
+/* More would fill the kernel's table of neighbours, which holds 1,024. */
+#define PROBES_PER_ROUND 8
 
 #define ADD(out, ...)       buf_add(out, &(struct link_change){ __VA_ARGS__ }, sizeof(struct link_change))
 #define ADD_ROUTE(out, ...) ADD(out, LINK_ROUTE, __VA_ARGS__, .protocol = ROUTES_PROTOCOL)
@@ -55,15 +59,20 @@ static struct ip tunnel_gateway(const struct cidr *pods)
 	return ip_is_v6(&pods->ip) ? link_local : pods->ip;
 }
 
-/* For the VXLAN device, with the MAC address of the node that has this pod network. */
-static void add_with_mac(struct buf *out, const char *network, struct link_change c)
+static void derive_mac(const char *network, uint8_t ret[static 6])
 {
 	const struct cidr n = to_cidr(network);
 
+	ret[0] = 0x0a;
+	ret[1] = 0x58;
+	memcpy(ret + 2, find_node_bytes(&n), 4);
+}
+
+/* For the VXLAN device, with the MAC address of the node that has this pod network. */
+static void add_with_mac(struct buf *out, const char *network, struct link_change c)
+{
 	c.device = ROUTES_VXLAN;
-	c.mac[0] = 0x0a;
-	c.mac[1] = 0x58;
-	memcpy(c.mac + 2, find_node_bytes(&n), 4);
+	derive_mac(network, c.mac);
 	buf_add(out, &c, sizeof(c));
 }
 
@@ -92,7 +101,10 @@ void routes_base(const struct route_config *config, struct buf *out)
 		return;
 	ADD(out, LINK_DEVICE, ROUTES_VXLAN, .type = "vxlan", .parent = config->device,
 	    .source = own[own[0].len == 0]);
-	add_with_mac(out, cidr, (struct link_change){ LINK_UP, .mtu = config->mtu });
+	/* With NETWORK_AUTO pods may have a larger MTU, so the device keeps the one that the kernel derives from its parent. */
+	add_with_mac(out, cidr,
+		     (struct link_change){
+			     LINK_UP, .mtu = config->backend == NETWORK_AUTO ? 0 : config->mtu });
 	for (int v6 = 0; v6 < 2; v6++) {
 		const struct ip pods = to_cidr(v6 ? config->own_cidr_v6 : config->own_cidr).ip;
 
@@ -101,32 +113,31 @@ void routes_base(const struct route_config *config, struct buf *out)
 	}
 }
 
-/* Whether packets reach this address without a router. */
-static bool is_on_link(const struct route_config *config, const char *address)
+static bool is_neighbour(const struct route_config *config, const char *address)
 {
-	struct ip ip;
+	const struct ip ip = to_ip(address);
 
-	if (config->backend != NETWORK_AUTO)
-		return config->backend == NETWORK_HOST_GW;
-	return ip_parse(BYTES_STR(address), &ip) && cidr_has(&config->links[ip.len == 16], &ip);
+	return config->backend == NETWORK_AUTO && ip.len != 0 &&
+	       cidr_has(&config->links[ip_is_v6(&ip)], &ip);
 }
 
-static void add_route(const struct route_config *config, const struct route_node *node,
-		      struct buf *out)
+static void add_route(const struct route_config *config, const struct known *k, struct buf *out)
 {
-	const struct cidr pods = to_cidr(node->pod_cidr);
-	const struct ip address = to_ip(node->address);
+	const struct cidr pods = to_cidr(k->cidr);
+	const struct ip address = to_ip(k->address);
+	const bool is_direct = config->backend == NETWORK_HOST_GW ||
+			       (is_neighbour(config, k->address) && !path_is_tunnel(&k->path));
 
-	if (is_on_link(config, node->address))
+	if (is_direct)
 		ADD_ROUTE(out, config->device, .to = pods, .via = address);
-	if (config->backend == NETWORK_HOST_GW || node->mac_cidr[0] == '\0')
+	if (config->backend == NETWORK_HOST_GW || k->mac_cidr[0] == '\0')
 		return;
-	add_with_mac(out, node->mac_cidr,
+	add_with_mac(out, k->mac_cidr,
 		     (struct link_change){ LINK_NEIGHBOUR, .via = tunnel_gateway(&pods) });
 	if (is_tunnel_family(config, &pods.ip))
-		add_with_mac(out, node->mac_cidr,
+		add_with_mac(out, k->mac_cidr,
 			     (struct link_change){ LINK_FORWARDING, .via = address });
-	if (!is_on_link(config, node->address))
+	if (!is_direct)
 		ADD_ROUTE(out, ROUTES_VXLAN, .to = pods, .via = tunnel_gateway(&pods),
 			  .onlink = true);
 }
@@ -168,10 +179,28 @@ static struct known *remember_route(struct routes *r, const char *cidr, const ch
 	return k;
 }
 
-void routes_learn(struct routes *r, const char *cidr, const struct route_config *config)
+void routes_learn(struct routes *r, const char *cidr, bool is_tunnel,
+		  const struct route_config *config)
 {
 	if (strcmp(cidr, config->service_cidr) != 0 && strcmp(cidr, config->service_cidr_v6) != 0)
-		remember_route(r, cidr, "", "");
+		remember_route(r, cidr, "", "")->path.state =
+			is_tunnel ? PATH_SWITCHING : PATH_TESTING;
+}
+
+/* `earlier`: the route to these pods so far, or NULL. */
+static struct known *add_node(struct routes *r, const struct route_config *config,
+			      const struct route_node *node, const struct known *earlier,
+			      struct buf *out)
+{
+	const bool is_learned = earlier != NULL && earlier->address[0] == '\0';
+	struct path path = is_learned ? earlier->path : (struct path){ 0 };
+	struct known *k = remember_route(r, node->pod_cidr, node->address, node->mac_cidr);
+
+	if (!is_neighbour(config, node->address))
+		path = (struct path){ PATH_TUNNEL, .due_ms = UINT64_MAX };
+	k->path = path;
+	add_route(config, k, out);
+	return k;
 }
 
 void routes_update(struct routes *r, const struct route_config *config,
@@ -185,14 +214,13 @@ void routes_update(struct routes *r, const struct route_config *config,
 		return;
 	while (map_next(&r->known, &pos, &key, &p))
 		((struct known *)p)->seen = false;
+	r->neighbours = 0;
 	for (size_t i = 0; i < count; i++) {
 		struct known *k = map_get(&r->known, BYTES_STR(nodes[i].pod_cidr));
 
-		if (k == NULL || strcmp(k->address, nodes[i].address) != 0) {
-			add_route(config, &nodes[i], out);
-			k = remember_route(r, nodes[i].pod_cidr, nodes[i].address,
-					   nodes[i].mac_cidr);
-		}
+		if (k == NULL || strcmp(k->address, nodes[i].address) != 0)
+			k = add_node(r, config, &nodes[i], k, out);
+		r->neighbours += is_neighbour(config, k->address);
 		k->seen = true;
 	}
 	pos = 0;
@@ -212,6 +240,51 @@ void routes_deinit(struct routes *r)
 	MAP_FOR(void, p, &r->known)
 		known_free(p);
 	map_deinit(&r->known);
+}
+
+/* ---- paths ---- */
+
+static void step_path(const struct routes *r, struct known *k, enum path_event event,
+		      uint64_t now_ms, struct buf *probes)
+{
+	struct route_probe probe = { path_step(&k->path, event, r->neighbours, now_ms),
+				     to_cidr(k->cidr) };
+
+	derive_mac(k->mac_cidr, probe.mac);
+	if (probe.action.sends_echo || probe.action.message != PATH_NOTHING)
+		buf_add(probes, &probe, sizeof(probe));
+}
+
+void routes_step_path(struct routes *r, const struct route_config *config, const char *cidr,
+		      enum path_event event, uint64_t now_ms, struct buf *probes, struct buf *out)
+{
+	struct known *k = map_get(&r->known, BYTES_STR(cidr));
+	bool was_tunnel;
+
+	if (k == NULL || k->address[0] == '\0')
+		return;
+	was_tunnel = path_is_tunnel(&k->path);
+	step_path(r, k, event, now_ms, probes);
+	if (path_is_tunnel(&k->path) != was_tunnel)
+		add_route(config, k, out);
+}
+
+uint64_t routes_test_paths(struct routes *r, uint64_t now_ms, struct buf *probes)
+{
+	struct known *first = NULL;
+
+	/* Those that have waited longest, so that silent nodes starve no others. */
+	for (size_t sent = 0;; sent++, first = NULL) {
+		MAP_FOR(struct known, k, &r->known)
+			if (k->address[0] != '\0' &&
+			    (first == NULL || k->path.due_ms < first->path.due_ms))
+				first = k;
+		if (first == NULL)
+			return UINT64_MAX;
+		if (first->path.due_ms > now_ms || sent == PROBES_PER_ROUND)
+			return max(first->path.due_ms, now_ms + PATH_ROUND_MS);
+		step_path(r, first, PATH_DUE, now_ms, probes);
+	}
 }
 
 /* ---- restoring ---- */
@@ -250,7 +323,10 @@ const char *routes_missing(const struct routes *r, const struct route_config *co
 {
 	size_t routes = (config->service_cidr[0] != '\0') + (config->service_cidr_v6[0] != '\0');
 	size_t entries = 0;
-	bool vxlan = network_has_vxlan(config->backend);
+	/* Neighbours can do without the tunnel. */
+	const bool vxlan = network_has_vxlan(config->backend) &&
+			   !(r->lacks_vxlan && config->backend == NETWORK_AUTO &&
+			     r->neighbours == r->known.count);
 	struct ip ip;
 
 	MAP_FOR(struct known, p, &r->known) {
@@ -303,7 +379,6 @@ void routes_restore(const struct routes *r, const struct route_config *config,
 	routes_base(config, out);
 	MAP_FOR(const struct known, k, &r->known) {
 		if (k->address[0] != '\0')
-			add_route(config, &(struct route_node){ k->cidr, k->address, k->mac_cidr },
-				  out);
+			add_route(config, k, out);
 	}
 }

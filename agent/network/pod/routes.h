@@ -8,6 +8,7 @@
 #define AGENT_NETWORK_POD_ROUTES_H
 
 #include "agent/network/network.h"
+#include "agent/network/pod/path.h"
 #include "edge/services/services.h"
 #include "net/link/link_change.h"
 
@@ -43,13 +44,28 @@ void routes_base(const struct route_config *config, struct buf *out);
 
 /* Known routes, to emit only changes. Zeroed: none. */
 struct routes {
-	struct map known; /* CIDR -> struct in routes.c */
+	struct map known;  /* CIDR -> struct in routes.c */
+	size_t neighbours; /* Those of them that have a path to choose. */
+	bool lacks_vxlan;  /* The kernel has refused the device. */
 };
-/* Adds a route of the agent's previous run, so that it is removed if its node has left. */
-void routes_learn(struct routes *r, const char *cidr, const struct route_config *config);
+/* Adds a route of the agent's previous run, so that it is removed if its node has left, and stays in the tunnel. */
+void routes_learn(struct routes *r, const char *cidr, bool is_tunnel,
+		  const struct route_config *config);
 void routes_update(struct routes *r, const struct route_config *config,
 		   const struct route_node *nodes, size_t count, struct buf *out);
 void routes_deinit(struct routes *r);
+
+/* NETWORK_AUTO: what to send to another node, see path.h. */
+struct route_probe {
+	struct path_action action;
+	struct cidr pods;
+	uint8_t mac[6]; /* Of its VXLAN device. */
+};
+/* An event of the node with this pod network; those of unknown nodes are ignored. Appends struct route_probe to `probes`. */
+void routes_step_path(struct routes *r, const struct route_config *config, const char *cidr,
+		      enum path_event event, uint64_t now_ms, struct buf *probes, struct buf *out);
+/* Appends the probes of some paths that are due. Returns the time for the next call; UINT64_MAX = none. */
+uint64_t routes_test_paths(struct routes *r, uint64_t now_ms, struct buf *probes);
 
 /* What the kernel has. */
 struct route_state {
@@ -59,7 +75,10 @@ struct route_state {
 		const struct ip *addresses;
 		size_t address_count;
 	} loopback, vxlan, bridge;
-	const struct cidr *routes; /* With our protocol number. */
+	const struct route_entry {
+		struct cidr to;
+		bool is_tunnel;
+	} * routes; /* With our protocol number. */
 	size_t route_count;
 	size_t tunnel_entry_count; /* Permanent neighbours and forwarding entries of the VXLAN device. */
 	bool has_pods; /* Pods were connected to the bridge, which the CNI plugin has set up. */

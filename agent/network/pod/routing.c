@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: connects routes (step), link_state and link_change (io).
+ * wiring: connects routes (step), link_state, link_change and path_sockets (io).
  *
  *   nodes changed ---------------------------------> changes for the difference
+ *   probe of a neighbour -> another path? ---------> changes for its route
  *   notification -> read the state -> incomplete? -> changes for everything
  *
  * After the changes the state is read again. What still is missing, such as a route through
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include "agent/network/pod/link_state.h"
+#include "agent/network/pod/path_sockets.h"
 #include "base/log.h"
 #include "net/link/link_change.h"
 
@@ -34,7 +36,9 @@ struct routing {
 	size_t port_count;  /* At the last check. */
 	struct buf waiting; /* struct link_change, for later turns of the loop. */
 	struct loop_timer next_turn;
-	struct err *failure; /* The first one since `waiting` was empty. */
+	struct err *failure;          /* The first one since `waiting` was empty. */
+	struct path_sockets *sockets; /* NULL with other backends than NETWORK_AUTO. */
+	struct loop_timer next_probes;
 };
 
 /* Returns what is missing, or NULL. */
@@ -58,6 +62,60 @@ static const char *find_missing(struct routing *r, struct arena *a, struct route
 	return missing;
 }
 
+static void send_probes(struct routing *r, const struct buf *probes)
+{
+	struct route_probe probe;
+
+	for (size_t at = 0; at < probes->len; at += sizeof(probe)) {
+		memcpy(&probe, probes->data + at, sizeof(probe));
+		path_sockets_send(r->sockets, &probe);
+	}
+}
+
+static void on_next_probes(struct loop_timer *timer)
+{
+	struct routing *r = container_of(timer, struct routing, next_probes);
+	const uint64_t now_ms = loop_now_ms(r->config.loop);
+	scoped_buf probes = { 0 };
+	uint64_t next_ms;
+
+	if (r->waiting.len >
+	    0) /* An echo needs its route. The last change starts this timer again. */
+		return;
+	next_ms = routes_test_paths(&r->routes, now_ms, &probes);
+	send_probes(r, &probes);
+	if (next_ms != UINT64_MAX)
+		loop_timer_start(timer, next_ms - now_ms);
+}
+
+static void on_path_event(void *data, const char *cidr, enum path_event event)
+{
+	struct routing *r = data;
+	const size_t len = r->waiting.len;
+	scoped_buf probes = { 0 };
+
+	routes_step_path(&r->routes, &r->config.routes, cidr, event, loop_now_ms(r->config.loop),
+			 &probes, &r->waiting);
+	send_probes(r, &probes);
+	if (r->waiting.len > len) {
+		log_info("packets between pods do not arrive by the direct route; using the tunnel",
+			 LOG_STR("pods", cidr));
+		loop_timer_start(&r->next_turn, 0);
+	} else if (event == PATH_ANSWER && !loop_timer_active(&r->next_turn)) {
+		loop_timer_start(&r->next_probes, PATH_ROUND_MS);
+	}
+}
+
+/* Fails while the tunnel lacks its addresses, which is reported as missing. */
+static void open_sockets(struct routing *r)
+{
+	scoped_err struct err *e =
+		r->sockets == NULL ? NULL : path_sockets_bind(r->sockets, &r->config.routes);
+
+	if (e != NULL)
+		log_debug("cannot test the paths to other nodes", LOG_ERR(e));
+}
+
 /* Continues after an error, so that one unreachable node does not block routes to the others. */
 static void apply_waiting(struct loop_timer *timer)
 {
@@ -76,6 +134,9 @@ static void apply_waiting(struct loop_timer *timer)
 		return;
 	}
 	buf_deinit(&r->waiting);
+	open_sockets(r);
+	if (r->sockets != NULL)
+		loop_timer_start(&r->next_probes, 0);
 	if (r->changes_fd >= 0)
 		(void)link_state_changed(r->changes_fd);
 	missing = find_missing(r, &a, &state);
@@ -90,6 +151,15 @@ static void apply_waiting(struct loop_timer *timer)
 	setup_report(r->config.setup, PART, missing);
 }
 
+static struct err *change_device(struct routing *r, struct link_change c)
+{
+	struct err *e = link_change_apply(c);
+
+	if (c.kind == LINK_DEVICE && strcmp(c.device, ROUTES_VXLAN) == 0)
+		r->routes.lacks_vxlan = e != NULL;
+	return e;
+}
+
 /* Only the entries for other nodes are many. The names of their devices outlast this call. */
 static void apply_changes(struct routing *r, const struct buf *changes)
 {
@@ -100,7 +170,7 @@ static void apply_changes(struct routing *r, const struct buf *changes)
 		if (c.kind == LINK_ROUTE || c.kind == LINK_NEIGHBOUR || c.kind == LINK_FORWARDING)
 			buf_add(&r->waiting, &c, sizeof(c));
 		else
-			r->failure = err_keep_first(r->failure, link_change_apply(c));
+			r->failure = err_keep_first(r->failure, change_device(r, c));
 	}
 	if (changes->len > 0 && !loop_timer_active(&r->next_turn))
 		apply_waiting(&r->next_turn);
@@ -115,6 +185,7 @@ void routing_check(struct routing *r)
 
 	if (!r->is_set_up || r->waiting.len > 0)
 		return;
+	open_sockets(r);
 	if (r->changes_fd >= 0 && !link_state_changed(r->changes_fd) &&
 	    loop_now_ms(r->config.loop) < r->check_ms &&
 	    r->port_count == pod_sources_count(r->config.pods))
@@ -162,6 +233,9 @@ struct routing *routing_new(const struct routing_config *config)
 	r->config.routes.own_cidr_v6 = r->own_cidrs[1];
 	r->changes_fd = -1;
 	loop_timer_init(&r->next_turn, config->loop, apply_waiting);
+	loop_timer_init(&r->next_probes, config->loop, on_next_probes);
+	if (config->routes.backend == NETWORK_AUTO)
+		r->sockets = path_sockets_new(config->loop, on_path_event, r);
 	e = link_state_subscribe(network_has_vxlan(config->routes.backend), &r->changes_fd);
 	if (e != NULL)
 		log_warn("cannot watch routes; polling them", LOG_ERR(e));
@@ -171,7 +245,8 @@ struct routing *routing_new(const struct routing_config *config)
 		log_warn("cannot list the routes of the previous run", LOG_ERR(e));
 	err_free(e);
 	for (size_t i = 0; i < state.route_count; i++)
-		routes_learn(&r->routes, arena_cidr_text(&a, &state.routes[i]), &r->config.routes);
+		routes_learn(&r->routes, arena_cidr_text(&a, &state.routes[i].to),
+			     state.routes[i].is_tunnel, &r->config.routes);
 	return r;
 }
 
@@ -182,6 +257,8 @@ void routing_free(struct routing *r)
 	if (r->changes_fd >= 0)
 		close(r->changes_fd);
 	loop_timer_stop(&r->next_turn);
+	loop_timer_stop(&r->next_probes);
+	path_sockets_free(r->sockets);
 	buf_deinit(&r->waiting);
 	err_free(r->failure);
 	routes_deinit(&r->routes);

@@ -42,7 +42,8 @@ static const struct words words[2] = {
 	{ "ip", "ipv4_addr", "127.0.0.0/8", "ip daddr . meta l4proto . th dport", false },
 	{ "ip6", "ipv6_addr", "::1", "ip6 daddr . meta l4proto . th dport", true },
 };
-#define KEY_PORT "meta l4proto . th dport"
+#define OWN_VXLAN "udp dport 8472 @th,96,24 1" /* With the network identifier 1. */
+#define KEY_PORT  "meta l4proto . th dport"
 
 struct map_row {
 	const char *name, *kind, *key, *value, *flags;
@@ -310,6 +311,18 @@ static void add_internal_only(const struct words *w, struct buf *out)
 	add_rule(out, w, "internal_only", "drop");
 }
 
+/*
+ * VXLAN has no authentication: its sender can put any packet among the pods. So only nodes may send it, and no pod, whose
+ * packets would get its node's address. With a tunnel, no_masquerade has the pods but not the nodes.
+ */
+static void add_tunnel_filter(const struct words *w, struct buf *out)
+{
+	add_rule(out, w, "filter_input", OWN_VXLAN " %s saddr != @pods_and_nodes drop", w->ip);
+	add_rule(out, w, "filter_input", OWN_VXLAN " %s saddr @no_masquerade drop", w->ip);
+	add_rule(out, w, "filter_forward",
+		 OWN_VXLAN " %s saddr @own_pods %s daddr != @no_masquerade drop", w->ip, w->ip);
+}
+
 static void add_filter(const struct proxy_config *config, const struct words *w, bool v6,
 		       struct buf *out)
 {
@@ -347,6 +360,8 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 		add_rule(out, w, "filter_input", "ct status dnat %s daddr %s th dport %u " ADMIT,
 			 w->ip, ip_text(&config->dns_endpoint, dns), PROXY_DNS_PORT);
 	add_chain(out, w, "filter_forward", "filter hook forward priority filter - 5");
+	if (config->masquerade_to_nodes)
+		add_tunnel_filter(w, out);
 	/* A packet that conntrack considers invalid is not translated back. The receiver would
 	 * answer with a reset and break the connection. Other traffic that this machine routes may be asymmetric, and passes. */
 	if (!config->external_proxy) {

@@ -299,9 +299,9 @@ TEST(routes, updates_contain_only_changes)
 	struct routes r = { 0 };
 	scoped_arena a = { 0 };
 
-	routes_learn(&r, "10.96.0.0/16", &host_gw);
-	routes_learn(&r, "10.244.9.0/24", &host_gw);
-	routes_learn(&r, "10.244.2.0/24", &host_gw);
+	routes_learn(&r, "10.96.0.0/16", false, &host_gw);
+	routes_learn(&r, "10.244.9.0/24", false, &host_gw);
+	routes_learn(&r, "10.244.2.0/24", false, &host_gw);
 	CHECK_STR(update(&a, &r, &host_gw, nodes, 1),
 		  "set route 10.244.2.0/24 via 192.0.2.2 dev eth0\n"
 		  "remove route 10.244.9.0/24\n");
@@ -358,6 +358,53 @@ TEST(routes, direct_within_a_subnet)
 		  "set neighbour 0a:58:0a:f4:03:00 via 10.244.3.0 dev tripod-vx\n"
 		  "set fdb 0a:58:0a:f4:03:00 via 198.51.100.3 dev tripod-vx\n"
 		  "set route 10.244.3.0/24 via 10.244.3.0 onlink dev tripod-vx\n");
+	routes_deinit(&r);
+}
+
+TEST(routes, a_neighbour_moves_into_the_tunnel_and_stays_there_over_a_restart)
+{
+	static const char tunnel[] =
+		"set neighbour 0a:58:0a:f4:02:00 via 10.244.2.0 dev tripod-vx\n"
+		"set fdb 0a:58:0a:f4:02:00 via 192.0.2.2 dev tripod-vx\n"
+		"set route 10.244.2.0/24 via 10.244.2.0 onlink dev tripod-vx\n";
+	const struct route_node node = { "10.244.2.0/24", "192.0.2.2", "10.244.2.0/24" };
+	struct routes r = { 0 }, restarted = { 0 };
+	struct route_config config = host_gw;
+	scoped_buf probes = { 0 }, c = { 0 };
+	scoped_arena a = { 0 };
+
+	config.backend = NETWORK_AUTO;
+	CHECK(cidr_parse_network(BYTES_STR("192.0.2.0/24"), &config.links[0]));
+	update(&a, &r, &config, &node, 1);
+	routes_step_path(&r, &config, "10.244.7.0/24", PATH_SWITCH, 0, &probes, &c);
+	CHECK(probes.len == 0 && c.len == 0);
+	routes_step_path(&r, &config, node.pod_cidr, PATH_SWITCH, 0, &probes, &c);
+	CHECK_STR(describe(&a, &c), tunnel);
+	CHECK(routes_test_paths(&r, 0, &probes) == UINT64_MAX);
+	routes_learn(&restarted, node.pod_cidr, true, &config);
+	CHECK_STR(update(&a, &restarted, &config, &node, 1), tunnel);
+	routes_deinit(&restarted);
+	routes_deinit(&r);
+}
+
+TEST(routes, only_nodes_of_other_subnets_miss_a_tunnel_that_the_kernel_lacks)
+{
+	const struct route_node nodes[] = { { "10.244.2.0/24", "192.0.2.2", "10.244.2.0/24" },
+					    { "10.244.3.0/24", "198.51.100.3", "10.244.3.0/24" } };
+	const struct route_state state = { .route_count = 3 };
+	struct route_config config = host_gw;
+	struct routes r = { 0 };
+	scoped_arena a = { 0 };
+
+	config.backend = NETWORK_AUTO;
+	config.cluster_dns = "";
+	CHECK(cidr_parse_network(BYTES_STR("192.0.2.0/24"), &config.links[0]));
+	update(&a, &r, &config, nodes, 1);
+	CHECK(routes_missing(&r, &config, &state) != NULL);
+	r.lacks_vxlan = true;
+	CHECK(routes_missing(&r, &config, &state) == NULL);
+	update(&a, &r, &config, nodes, 2);
+	CHECK(routes_missing(&r, &config, &state) != NULL);
 	routes_deinit(&r);
 }
 

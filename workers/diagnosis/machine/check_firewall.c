@@ -56,8 +56,7 @@ static size_t list_ports(const struct check *c, struct port ports[PORTS_MAX])
 		ports[n++] =
 			(struct port){ agent != NULL ? agent->port : 10250, PROTOCOL_TCP, true };
 	ports[n++] = (struct port){ ANNOUNCE_PORT, PROTOCOL_UDP, true };
-	if (agent != NULL &&
-	    (strcmp(agent->pod_network, "vxlan") == 0 || strcmp(agent->pod_network, "auto") == 0))
+	if (check_expects_vxlan(c))
 		ports[n++] = (struct port){ VXLAN_PORT, PROTOCOL_UDP, true };
 	/* Nodes behind NAT call from any address. */
 	if (agent != NULL && !agent->tunnel && strcmp(agent->pod_network, "wireguard") == 0)

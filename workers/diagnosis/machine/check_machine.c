@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/edge/standby.h"
+#include "agent/network/keys.h"
 #include "agent/network/nft.h"
 #include "agent/network/proxy/health_ports.h"
 #include "agent/node/preflight/operations.h"
@@ -68,11 +69,17 @@ static bool has_nftables(void)
 	return works;
 }
 
+/* By default, a node may never need the tunnel. Once it runs, the probes of its pod network tell. */
+bool check_expects_vxlan(const struct check *c)
+{
+	return c->agent != NULL && network_has_vxlan(network_keys_backend(c->agent)) &&
+	       !(c->is_for_agent && network_keys_have_default_backend(c->agent));
+}
+
 /* What is built into the kernel has no module, so each feature is tried first. */
 static void check_features(struct check *c)
 {
-	const bool vxlan = c->agent != NULL && (strcmp(c->agent->pod_network, "vxlan") == 0 ||
-						strcmp(c->agent->pod_network, "auto") == 0);
+	const bool vxlan = check_expects_vxlan(c);
 	const bool wireguard = c->agent != NULL && strcmp(c->agent->pod_network, "wireguard") == 0;
 	const struct {
 		bool works;
@@ -83,8 +90,8 @@ static void check_features(struct check *c)
 		{ has_nftables(), "nf_tables", "Services and network policies", FINDING_ERROR },
 		{ access("/proc/sys/net/bridge", F_OK) == 0, "br_netfilter",
 		  "Services between pods of one node", FINDING_WARNING },
-		{ !vxlan || access("/sys/module/vxlan", F_OK) == 0, "vxlan", "podNetwork vxlan",
-		  FINDING_WARNING },
+		{ !vxlan || access("/sys/module/vxlan", F_OK) == 0, "vxlan",
+		  "pods in other subnets or in a cloud", FINDING_WARNING },
 		{ !wireguard || access("/sys/module/wireguard", F_OK) == 0, "wireguard",
 		  "podNetwork wireguard", FINDING_ERROR },
 	};

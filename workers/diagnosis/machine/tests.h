@@ -36,6 +36,8 @@ void check_add(struct check *c, enum finding_level level, const char *subject, c
 
 /* check_machine.c: kernel, control groups, programs, disk, ports, clock. */
 void check_machine(struct check *c);
+/* Whether the lack of VXLAN's module or port is a finding. */
+bool check_expects_vxlan(const struct check *c);
 /* Does a process run with this configuration file as an argument? */
 bool check_is_running(const char *config);
 /* check_pods.c: the tests of agent/node/preflight. */
