@@ -289,6 +289,7 @@ api_server_librest_a_SOURCES = \
 	api/server/verbs/watch_scope.c \
 	api/server/webhook/review_response.c \
 	api/server/webhook/admission_calls.c \
+	api/server/webhook/failover_writes.c \
 	api/server/webhook/call.c \
 	api/server/webhook/call_metrics.c \
 	api/server/webhook/call_metrics.h \

@@ -7,7 +7,8 @@
  * with reinvocationPolicy IfNeeded. Validating webhooks are called in parallel with the final
  * object, and the first rejection is reported.
  *
- * If a webhook fails, failurePolicy decides whether the request is rejected. Requests that wait for
+ * If a webhook fails, failurePolicy decides whether the request is rejected, except for the writes
+ * of failover (failover_writes.c). Requests that wait for
  * a webhook do not count towards the limits of flow.c, but have a limit of their own, as do the
  * calls of each webhook.
  */
@@ -16,6 +17,7 @@
 #include "api/server/admission.h"
 #include "api/server/audit/record.h"
 #include "api/server/flow.h"
+#include "api/server/local.h"
 #include "api/server/login/attempt.h"
 #include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
@@ -25,6 +27,10 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/rand.h"
+
+/* A failover is a chain of several writes. Only the first one waits for a dead webhook, and not for long. */
+#define FAILOVER_CALL_MS 1000
+#define DOWN_MS          5000
 
 enum wanted { WANTED_NOTHING, WANTED_MUTATION, WANTED_VALIDATION };
 
@@ -70,6 +76,11 @@ struct webhook_run {
 
 /* ---- selection of webhooks ---- */
 
+static bool is_failover_write(const struct api_request *r)
+{
+	return webhook_is_failover_write(&r->at, &r->user, api_local_of(r));
+}
+
 /* Returns an error if match conditions cannot be evaluated and failurePolicy is Fail. */
 static struct err *should_call(struct admission *ad, const struct webhook *w,
 			       const struct value *ns, uint64_t *cost, struct policy_view *ret_view,
@@ -81,7 +92,8 @@ static struct err *should_call(struct admission *ad, const struct webhook *w,
 	const char *wrong;
 
 	seen.operation = policy_seen_operation(ad);
-	*ret = (w->is_static || !policy_is_exempt(ad)) && webhook_matches(&seen, w, ns, ret_view);
+	*ret = (w->is_static || !policy_is_exempt(ad)) && webhook_matches(&seen, w, ns, ret_view) &&
+	       !(loop_now_ms(ad->r->loop) < w->down_until_ms && is_failover_write(ad->r));
 	if (!*ret || (w->conditions.condition_count == 0 && w->conditions.error == NULL))
 		return NULL;
 	TRY(policy_check_cost(ad->r, *cost));
@@ -303,15 +315,17 @@ static void count_call(const struct review_call *q, enum webhook_outcome outcome
 			   outcome, code, loop_now_us(q->run->r->loop) - q->began_us);
 }
 
-/* Returns the error for the client, or NULL if failurePolicy is Ignore. Takes ownership of why. */
+/* Returns the error for the client, or NULL if the failure is ignored. Takes ownership of why. */
 static struct err *apply_failure_policy(const struct review_call *q, struct err *why)
 {
 	const struct webhook_run *run = q->run;
-	const struct webhook *w = q->webhook;
+	struct webhook *w = q->webhook;
 
 	count_call(q, WEBHOOK_FAILED, q->status >= 400 ? q->status : 503);
 	refusal_note(REFUSAL_OF_WEBHOOK, w->name, why, loop_now_ms(run->r->loop));
-	if (!w->ignores_failures)
+	if (is_failover_write(run->r))
+		w->down_until_ms = loop_now_ms(run->r->loop) + DOWN_MS;
+	else if (!w->ignores_failures)
 		return webhook_failed(w, why);
 	annotate_call(q, w->mutating ? "failed-open.mutation" : "failed-open.validating", w->name);
 	log_warn("webhook failed and is ignored", LOG_STR("webhook", w->name),
@@ -341,10 +355,12 @@ static void on_converted(void *data, struct err *e);
 static struct err *send_review(struct review_call *q)
 {
 	struct webhook_run *run = q->run;
-	uint64_t now = loop_now_ms(run->r->loop);
+	uint64_t now = loop_now_ms(run->r->loop), timeout_ms = q->webhook->timeout_ms;
 	struct buf json = { 0 };
 	struct err *e;
 
+	if (is_failover_write(run->r))
+		timeout_ms = min(timeout_ms, (uint64_t)FAILOVER_CALL_MS);
 	rand_uuid(q->uid);
 	e = webhook_review_write(&run->ad, q->webhook, &q->view, q->uid, &json);
 	if (conversion_is_first(e)) {
@@ -357,8 +373,8 @@ static struct err *send_review(struct review_call *q)
 		e = webhook_open(q->webhook);
 	if (e == NULL)
 		e = wrap_call_error(webhook_call(run->r, q->webhook,
-						 min(q->webhook->timeout_ms, run->until_ms - now),
-						 &json, on_called, q));
+						 min(timeout_ms, run->until_ms - now), &json,
+						 on_called, q));
 	buf_deinit(&json);
 	return e;
 }

@@ -35,8 +35,9 @@ struct webhook {
 	bool is_static;        /* Of the setting "admission". */
 	bool ignores_failures; /* failurePolicy: Ignore */
 	uint64_t timeout_ms;
-	struct tls *tls; /* Created before the first call. */
-	int64_t calls;   /* Number of calls in progress. */
+	struct tls *tls;        /* Created before the first call. */
+	int64_t calls;          /* Number of calls in progress. */
+	uint64_t down_until_ms; /* It has failed, and writes of failover do not wait for it. */
 };
 
 /* All webhooks of one kind, static ones first, in the order of the names of their configurations. */
@@ -62,6 +63,12 @@ static inline bool webhook_matches(const struct admission *ad, const struct webh
 	       policy_rules_match(ad, value_get(w->spec, "rules"),
 				  value_is(value_get(w->spec, "matchPolicy"), "Equivalent"), ret);
 }
+
+struct api_local;
+/* Whether the write goes on if a webhook fails, whatever its failurePolicy. local: see api_local_of.
+ * (failover_writes.c) */
+bool webhook_is_failover_write(const struct attributes *at, const struct user *user,
+			       const struct api_local *local);
 
 /* ---- AdmissionReview request (review_request.c) ---- */
 
