@@ -192,15 +192,6 @@ static void on_idle(void *data)
 		continue_closing(s);
 }
 
-/* A name of store_maintenance.c, perhaps with a suffix of SQLite. Users name backups much like it. */
-static bool is_temporary_backup(const char *name)
-{
-	int end = 0;
-
-	(void)!sscanf(name, "backup-%*[0-9]-%*[0-9].db%n", &end);
-	return end > 0;
-}
-
 /* Files of transfers that an earlier process did not finish, and space that an earlier release kept. */
 static struct err *remove_leftovers(struct store *s)
 {
@@ -210,7 +201,7 @@ static struct err *remove_leftovers(struct store *s)
 	arena_reset(&s->scratch);
 	TRY(s->disk->ops->list(s->disk, &s->scratch, &names, &n));
 	for (size_t i = 0; i < n; i++) {
-		if (strncmp(names[i], "snapshot-", 9) == 0 || is_temporary_backup(names[i]) ||
+		if (bytes_has_prefix(BYTES_STR(names[i]), BYTES_STR(STORE_TEMPORARY_PREFIX)) ||
 		    strcmp(names[i], "spare-shm") == 0)
 			TRY(s->disk->ops->unlink(s->disk, names[i]));
 	}

@@ -117,8 +117,8 @@ static void snapshot_begin(struct store *s, struct pending *p)
 		return;
 	}
 	work = NEW(struct snapshot_job);
-	snprintf(sn->path, sizeof(sn->path), "%s/backup-%llu-%llu.db", s->config.dir,
-		 (unsigned long long)s->meta.session,
+	snprintf(sn->path, sizeof(sn->path), "%s/" STORE_TEMPORARY_PREFIX "%llu-%llu.db",
+		 s->config.dir, (unsigned long long)s->meta.session,
 		 (unsigned long long)++s->maintenance.snapshot_number);
 	snprintf(work->made.path, sizeof(work->made.path), "%s", sn->path);
 	work->wanted = sn;

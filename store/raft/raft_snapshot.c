@@ -32,6 +32,7 @@
 #include "base/backoff.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "store/repair/repair.h"
 #include "store/store_private.h"
 
 #define LOG_COMPONENT "store"
@@ -51,7 +52,7 @@ struct snapshot_out {
 	struct store_peer *peer;
 	struct state_snapshot snapshot;
 	uint64_t needed; /* The log after this index is kept. */
-	char name[96];
+	char name[128];
 	struct buf header;
 };
 
@@ -185,7 +186,7 @@ void raft_snapshot_send(struct store *s, struct store_peer *p)
 		on_made(&out->snapshot, NULL);
 		return;
 	}
-	snprintf(out->name, sizeof(out->name), "snapshot-%s.db", p->name);
+	snprintf(out->name, sizeof(out->name), STORE_TEMPORARY_PREFIX "for-%s.db", p->name);
 	snprintf(out->snapshot.path, sizeof(out->snapshot.path), "%s/%s", s->config.dir, out->name);
 	out->snapshot.done = on_made;
 	remove_file(s, out->name); /* Removes the file of an earlier process. */

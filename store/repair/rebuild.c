@@ -15,7 +15,7 @@
 
 #define LOG_COMPONENT "store"
 
-#define PARTIAL_FILE "snapshot-rebuilt" /* A start removes the files with this prefix. */
+#define PARTIAL_FILE STORE_TEMPORARY_PREFIX "rebuilt"
 
 static struct err *save_state(struct store *s)
 {

@@ -31,6 +31,8 @@
 #define STORE_REBUILT_FILE "state.db.rebuilt"
 /* Of the files that were set aside; a number, a dot and the former name follow. */
 #define STORE_ASIDE_PREFIX "damaged-"
+/* Of unfinished copies of the database, which a start deletes. No user would name a backup like this. */
+#define STORE_TEMPORARY_PREFIX "tripod-temporary-"
 /* A disk that keeps failing must not be filled with copies. */
 #define STORE_REPAIRS_MAX 10
 
