@@ -13,6 +13,8 @@ agent_node_session_libsession_a_SOURCES = \
 	agent/node/session/link.h \
 	agent/node/session/masters_file.c \
 	agent/node/session/masters_file.h \
+	agent/node/session/release_check.c \
+	agent/node/session/release_check.h \
 	agent/node/session/session.c \
 	agent/node/session/observer.c \
 	agent/node/session/session.h \

@@ -318,6 +318,10 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 	loop_timer_start(&s->beat, rng_range(loop_rng(s->loop), s->beat_ms / 2, s->beat_ms));
 	loop_timer_start(&s->listen, QUIET_MS);
 	log_info("connected", LOG_STR("node", s->node), LOG_STR("master", s->master));
+	if (m->version[0] == '\0' && s->release_check == NULL && !uses_fallback(s))
+		err_free(release_check_start(s->loop, s->master,
+					     &s->choice.masters[s->choice.at].address,
+					     &s->release_check));
 	session_work_soon(s);
 	notify_change(s);
 }
@@ -683,6 +687,7 @@ void session_close(struct session *s, void (*closed)(void *data), void *data)
 	stop_timers(s);
 	connect_limit_leave(s->connects, &s->connecting);
 	loop_later_cancel(s->loop, &s->work);
+	release_check_cancel(s->release_check);
 	session_call_close_all(s);
 	if (s->link != NULL)
 		s->links->close(s->link, true);

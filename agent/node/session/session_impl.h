@@ -7,6 +7,7 @@
 #include "agent/node/session/connect_limit.h"
 #include "agent/node/session/fallback.h"
 #include "agent/node/session/link.h"
+#include "agent/node/session/release_check.h"
 #include "agent/node/session/watch_shares.h"
 #include "base/closing.h"
 #include "base/limits.h"
@@ -92,8 +93,9 @@ struct session {
 	/* Hash of the names in the last Usage on this link. */
 	uint64_t usage_names;
 	bool usage_sent;
-	struct tcp_probes *probes;  /* NULL until a master asks for one. */
-	struct http_trials *trials; /* The same. */
+	struct tcp_probes *probes;           /* NULL until a master asks for one. */
+	struct http_trials *trials;          /* The same. */
+	struct release_check *release_check; /* NULL: none runs. */
 	/* The time on earlier links since the node last had its pods, and when that goes on counting. */
 	uint64_t unserved_ms, unserved_from_ms;
 	/* State of the requests. */

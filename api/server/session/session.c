@@ -117,6 +117,7 @@ static void send_view(struct session *s, bool welcome, uint64_t sequence, const 
 	beat.view = hello.view = &view;
 	hello.master = (char *)session_master_name(&st);
 	if (welcome) {
+		hello.version = text_or_empty(s->server->config.version);
 		hello.heartbeat_ms =
 			session_table_choose_beat_ms(s->server->config.sessions, st.member_count);
 		m.welcome = &hello;

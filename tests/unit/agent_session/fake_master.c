@@ -59,6 +59,7 @@ static void welcome(struct fake *f, bool contact)
 
 	fill_view(&view, contact);
 	welcome.master = (char *)"m";
+	welcome.version = (char *)"0.3.0";
 	welcome.view = &view;
 	welcome.heartbeat_ms = f->heartbeat_ms;
 	m.welcome = &welcome;
