@@ -10,18 +10,27 @@ cli_libcli_a_SOURCES += \
 	lab/drill/application.c \
 	lab/drill/application.h \
 	lab/drill/drill.c \
+	lab/drill/drill_impl.h \
 	lab/drill/h2_client.c \
 	lab/drill/h2_client.h \
 	lab/drill/lease_holder.c \
 	lab/drill/lease_holder.h \
+	lab/drill/pods.c \
+	lab/drill/pods.h \
 	lab/drill/renewal.c \
 	lab/drill/renewal.h \
 	lab/drill/report.c \
 	lab/drill/report.h \
 	lab/drill/samples.c \
 	lab/drill/samples.h \
+	lab/drill/scene.c \
+	lab/drill/steps.c \
+	lab/drill/steps.h \
 	lab/drill/traffic.c \
 	lab/drill/traffic.h \
+	lab/drill/trial.c \
+	lab/drill/waiters.c \
+	lab/drill/waiters.h \
 	lab/fault.c \
 	lab/fault.h \
 	lab/grey_network.c \

@@ -6,6 +6,7 @@
 #include "cli/output/listing.h"
 #include "daemon/version.h"
 
+#define INDENTED_COLUMNS  76
 #define ARGUMENTS_COLUMNS 64 /* Longer ones get a line of their own. */
 #define HELP_COLUMNS      80
 #define LABEL_MAX         30 /* The choices of a longer option move to its description. */
@@ -27,6 +28,18 @@ static const struct {
 	  "2027-01-31T14:05:00Z. Without a zone such as UTC or Europe/Berlin it is local time." },
 };
 
+/* Breaks a long list of choices after a bar. */
+static const char *wrap_arguments(struct arena *a, const char *arguments)
+{
+	const char *bar = strlen(arguments) > INDENTED_COLUMNS
+				  ? memrchr(arguments, '|', INDENTED_COLUMNS)
+				  : NULL;
+
+	return bar == NULL ? arguments
+			   : arena_printf(a, "%.*s\n    %s", (int)(bar + 1 - arguments), arguments,
+					  bar + 1);
+}
+
 static const char *format_synopsis(struct arena *a, const struct command *c)
 {
 	const char *text =
@@ -37,7 +50,8 @@ static const char *format_synopsis(struct arena *a, const struct command *c)
 			text = arena_printf(a, "%s --%s %s", text, o->name, o->value);
 	}
 	if (strlen(c->arguments) > ARGUMENTS_COLUMNS)
-		return arena_printf(a, "%s [OPTIONS]\n    %s", text, c->arguments);
+		return arena_printf(a, "%s [OPTIONS]\n    %s", text,
+				    wrap_arguments(a, c->arguments));
 	return arena_printf(a, "%s [OPTIONS]%s%s", text, c->arguments[0] != '\0' ? " " : "",
 			    c->arguments);
 }

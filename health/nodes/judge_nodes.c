@@ -8,6 +8,7 @@
 #include "api/machinery/cause/setup_causes.h"
 #include "base/cause/cause.h"
 #include "base/ip.h"
+#include "daemon/config/layers.h"
 #include "health/judge.h"
 #include "health/nodes/judge_connections.h"
 #include "health/nodes/machine_adapter.h"
@@ -461,7 +462,9 @@ static void judge_key(struct judge *j, const struct value *machines, const char 
 		const struct value *own = value_get(m, "network");
 		const char *name = judge_text(j, m, "name");
 
-		if (own == NULL || value_same_text(own, others, key))
+		if (own == NULL || value_same_text(own, others, key) ||
+		    (strcmp(key, "podNetwork") == 0 &&
+		     config_networks_fit(judge_text(j, own, key), judge_text(j, others, key))))
 			continue;
 		BLAME_NODE(j, SettingsDiffer, name,
 			   arena_printf(j->a,

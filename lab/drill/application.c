@@ -23,12 +23,31 @@
 
 #define LABELS "{\"app\":\"web\"}"
 
+/* It has no preStop hook, and exits at once at SIGTERM. */
 static const char deployment[] =
-	"{\"metadata\":{\"name\":\"web\"},\"spec\":{\"selector\":{\"matchLabels\":" LABELS "},"
-	"\"template\":{\"metadata\":{\"labels\":" LABELS "},\"spec\":{\"containers\":[{"
-	"\"name\":\"web\",\"image\":\"busybox:1.36\",\"command\":[\"sh\",\"-c\","
-	"\"trap exit TERM; httpd -f -p 8080 -h /etc & wait\"],"
-	"\"readinessProbe\":{\"tcpSocket\":{\"port\":8080},\"periodSeconds\":1}}]}}}}";
+	"metadata: {name: web}\n"
+	"spec:\n"
+	"  selector: {matchLabels: {app: web}}\n"
+	"  template:\n"
+	"    metadata: {labels: {app: web}}\n"
+	"    spec:\n"
+	"      containers:\n"
+	"      - name: web\n"
+	"        image: busybox:1.36\n"
+	"        env: [{name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]\n"
+	"        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}\n"
+	"        command:\n"
+	"        - sh\n"
+	"        - -ec\n"
+	"        - |\n"
+	"          mkdir -p /www/cgi-bin\n"
+	"          seq 1000 >/www" APPLICATION_PAGE "\n"
+	"          printf '#!/bin/sh\\nprintf \"Content-Type: "
+	"text/plain\\\\r\\\\n" WAITER_NODE_HEADER
+	": %s\\\\r\\\\n\\\\r\\\\n\"\\nexec cat\\n' $NODE >/www" APPLICATION_WAIT "\n"
+	"          chmod +x /www" APPLICATION_WAIT "\n"
+	"          trap exit TERM\n"
+	"          httpd -f -p 8080 -h /www & wait\n";
 const struct workload workload_web = { "web", "Deployment", "deployments", deployment, 3 };
 
 static const char stateful_set[] =
@@ -94,7 +113,7 @@ struct err *application_add_workload(struct application *app, const struct workl
 	struct arena *a = app->arena;
 	struct value object, created;
 
-	TRY(json_parse(a, BYTES_STR(w->manifest), &object));
+	TRY(yaml_parse(a, BYTES_STR(w->manifest), &object));
 	value_set(a, value_get(&object, "spec"), "replicas",
 		  value_int((int64_t)count_replicas(app, w)));
 	return send_patiently(app, "POST", make_path(app, "/apis/apps/v1", w->resource), &object, a,
@@ -120,10 +139,15 @@ struct err *application_create(struct application *app)
 	TRY(send_patiently(app, "POST", NAMESPACES, &object, a, &created));
 	app->ns = ns;
 	app->writes_path = make_path(app, "/api/v1", "configmaps");
+	app->watch_path = make_path(app, "/api/v1", "secrets?watch=true&timeoutSeconds=86400");
+	TRY(send_patiently(app, "GET", NAMESPACES "/default/services/kubernetes", NULL, a,
+			   &object));
+	app->api_cluster_ip = value_cstr(a, value_path(&object, "spec.clusterIP"));
 	TRY(application_add_workload(app, &workload_web));
 	TRY(json_parse(a, BYTES_STR(service), &object));
 	TRY(send_patiently(app, "POST", make_path(app, "/api/v1", "services"), &object, a,
 			   &created));
+	app->cluster_ip = value_cstr(a, value_path(&created, "spec.clusterIP"));
 	json_numbers(&created);
 	app->node_port = value_integer(
 		value_get(value_at(value_path(&created, "spec.ports"), 0), "nodePort"));
@@ -201,12 +225,58 @@ struct err *application_delete_pod(struct application *app, const char *name)
 		app->arena, &answer);
 }
 
+static struct err *send_yaml(struct application *app, const char *method, const char *path,
+			     const char *text)
+{
+	struct value object, answer;
+
+	TRY(yaml_parse(app->arena, BYTES_STR(text), &object));
+	return send_patiently(app, method, path, &object, app->arena, &answer);
+}
+
 static struct err *create_from_yaml(struct application *app, const char *path, const char *manifest)
 {
-	struct value object, created;
+	return send_yaml(app, "POST", path, manifest);
+}
 
-	TRY(yaml_parse(app->arena, BYTES_STR(manifest), &object));
-	return send_patiently(app, "POST", path, &object, app->arena, &created);
+struct err *application_roll_out(struct application *app)
+{
+	return send_yaml(
+		app, "PATCH", make_path(app, "/apis/apps/v1", "deployments/web"),
+		arena_printf(app->arena,
+			     "spec: {template: {metadata: {annotations: {rollout: '%u'}}}}",
+			     ++app->rollout_count));
+}
+
+static struct err *set_cordon(struct application *app, const char *node, bool is_cordoned)
+{
+	return send_yaml(app, "PATCH", arena_printf(app->arena, "/api/v1/nodes/%s", node),
+			 is_cordoned ? "spec: {unschedulable: true}"
+				     : "spec: {unschedulable: false}");
+}
+
+struct err *application_drain(struct application *app, const char *node,
+			      const struct application_pods *pods)
+{
+	struct arena *a = app->arena;
+
+	TRY(set_cordon(app, node, true));
+	for (const struct application_pod *p = pods->list; p < pods->list + pods->count; p++)
+		if (strcmp(p->node, node) == 0)
+			TRY(create_from_yaml(
+				app,
+				make_path(app, "/api/v1",
+					  arena_printf(a, "pods/%s/eviction", p->name)),
+				arena_printf(a,
+					     "{apiVersion: policy/v1, kind: Eviction, metadata: "
+					     "{name: %s}}",
+					     p->name)));
+	return NULL;
+}
+
+struct err *application_uncordon(struct application *app, const char *node)
+{
+	return set_cordon(app, node, false);
 }
 
 struct err *application_add_holder(struct application *app, const char *node, const char *master)
@@ -273,31 +343,27 @@ static bool is_ready(const struct value *object)
 }
 
 struct err *application_find_pods(struct application *app, const struct workload *w,
-				  const char *except, struct application_pods *ret)
+				  struct application_pods *ret)
 {
 	scoped_arena a = { 0 };
-	const struct value *items;
-	struct value list, nodes = value_list();
+	struct value list;
 
-	*ret = (struct application_pods){ 0 };
+	*ret = (struct application_pods){ .replicas = count_replicas(app, w) };
 	TRY(request_api(&app->api, "GET",
 			arena_printf(&a, "/api/v1/namespaces/%s/pods?labelSelector=app%%3D%s",
 				     app->ns, w->name),
 			NULL, &a, &list));
-	items = value_get(&list, "items");
-	VALUE_FOR(pod, items) {
-		const struct value *node = value_path(pod, "spec.nodeName");
+	VALUE_FOR(pod, value_get(&list, "items")) {
+		struct application_pod *p;
 
-		if (!is_ready(pod) || metadata_is_deleting(pod) ||
-		    (except != NULL && value_is(node, except)))
-			continue;
-		ret->ready++;
-		if (value_list_has(&nodes, value_bytes(node)))
-			snprintf(ret->crowded, sizeof(ret->crowded), "%s", metadata_name(&a, pod));
-		snprintf(ret->node, sizeof(ret->node), "%s", value_cstr(&a, node));
-		value_append(&a, &nodes, value_text(value_bytes(node)));
+		if (ret->count == APPLICATION_PODS_MAX)
+			return err_new(ERR_TOO_LARGE, "the %s has too many pods", w->kind);
+		p = &ret->list[ret->count++];
+		p->is_ready = is_ready(pod) && !metadata_is_deleting(pod);
+		snprintf(p->name, sizeof(p->name), "%s", metadata_name(&a, pod));
+		snprintf(p->node, sizeof(p->node), "%s",
+			 value_cstr(&a, value_path(pod, "spec.nodeName")));
 	}
-	ret->is_whole = ret->ready == count_replicas(app, w);
 	return NULL;
 }
 
@@ -331,5 +397,13 @@ struct err *application_count_lost(struct application *app, const struct sample 
 	*ret = 0;
 	for (size_t i = 0; i < count; i++)
 		*ret += writes[i].state == SAMPLE_SUCCEEDED && !stored[i];
+	return NULL;
+}
+
+struct err *application_delete_writes(struct application *app)
+{
+	scoped_arena a = { 0 };
+	struct value list;
+
 	return send_patiently(app, "DELETE", app->writes_path, NULL, &a, &list);
 }

@@ -6,16 +6,20 @@
 #ifndef LAB_DRILL_APPLICATION_H
 #define LAB_DRILL_APPLICATION_H
 
+#include "lab/drill/pods.h"
 #include "lab/drill/samples.h"
 #include "daemon/client/request.h"
 
-#define APPLICATION_PORT 8080 /* Of the Service. */
+#define APPLICATION_PORT 8080    /* Of the Service. */
+#define APPLICATION_PAGE "/page" /* It needs several packets. */
+#define APPLICATION_WAIT                                                                           \
+	"/cgi-bin/wait" /* Answers a POST with a header, and then waits for its body. */
 
 /* Pods that the drill waits for. They have the label app=NAME. */
 struct workload {
 	const char *name;
 	const char *kind, *resource; /* Of apps/v1. */
-	const char *manifest;        /* JSON, without spec.replicas. */
+	const char *manifest;        /* YAML, without spec.replicas. */
 	size_t replicas_max;         /* Otherwise there is one pod for each node. */
 };
 extern const struct workload workload_web, workload_fenced;
@@ -25,17 +29,13 @@ struct application {
 	struct request_target api; /* Borrowed. */
 	const char *ns;            /* NULL until it is created. */
 	const char *writes_path;   /* Of the ConfigMaps of the namespace. */
+	const char *watch_path;    /* Of a watch that gets no events. */
+	const char *cluster_ip,
+		*api_cluster_ip; /* Of its Service, and of the Service kubernetes. */
 	size_t node_count;
 	int64_t node_port;
 	const char *holder; /* The name of the present holder's pod and Lease; NULL = none. */
-	unsigned holder_count;
-};
-
-struct application_pods {
-	bool is_whole;    /* All replicas are ready. */
-	size_t ready;     /* Those that are not being deleted, and are not on the node `except`. */
-	char node[64];    /* Of one of them; "" = none. */
-	char crowded[64]; /* The name of one that shares its node with another; "" = none. */
+	unsigned holder_count, rollout_count;
 };
 
 /* The namespace, workload_web, and its Service with a node port. */
@@ -59,13 +59,21 @@ struct err *application_delete_holder(struct application *app) MUST_CHECK; /* If
 bool application_holder_has_renewed(struct application *app, int64_t after_ms);
 bool application_holder_has_exited(struct application *app);
 
-/* One attempt. `except` may be NULL. */
+/* Replaces all pods of workload_web, as `kubectl rollout restart` does. */
+struct err *application_roll_out(struct application *app) MUST_CHECK;
+/* Cordons the node, and evicts those of these pods that it has. */
+struct err *application_drain(struct application *app, const char *node,
+			      const struct application_pods *pods) MUST_CHECK;
+struct err *application_uncordon(struct application *app, const char *node) MUST_CHECK;
+
+/* One attempt. */
 struct err *application_find_pods(struct application *app, const struct workload *w,
-				  const char *except, struct application_pods *ret) MUST_CHECK;
+				  struct application_pods *ret) MUST_CHECK;
 /* One attempt: whether the Node is ready and has no taints. */
 bool application_may_use(struct application *app, const char *node);
-/* Counts the acknowledged writes (traffic.h) that the cluster does not have, and deletes the others. */
+/* Counts the acknowledged writes (traffic.h) that the cluster does not have. */
 struct err *application_count_lost(struct application *app, const struct sample *writes,
 				   size_t count, size_t *ret) MUST_CHECK;
+struct err *application_delete_writes(struct application *app) MUST_CHECK;
 
 #endif

@@ -11,6 +11,7 @@
 #define WRITE_TIMEOUT_MS 5000
 /* Between new connections of the writer, for each write that waits: handshakes would slow a busy master further. */
 #define CONNECT_PAUSE_MS 5
+#define QUICK_MS         100 /* Most requests have ended after this time. */
 #define POOL_KEY         "api"
 
 struct traffic {
@@ -96,7 +97,9 @@ static void send_request(struct traffic *t)
 	a->traffic = t;
 	a->number = add_sample(t);
 	if (c->writes)
-		buf_printf(&body, "{\"metadata\":{\"name\":\"write-%zu\"}}", a->number);
+		buf_printf(&body,
+			   "{\"metadata\":{\"name\":\"write-%zu\"},\"data\":{\"v\":\"%*s\"}}",
+			   a->number, (int)c->write_bytes, "");
 	a->http = (struct http_request){ .to = c->to.address,
 					 .tls = c->to.tls,
 					 .server_name = c->to.server_name,
@@ -125,7 +128,7 @@ static void on_next(struct loop_timer *timer)
 	struct traffic *t = container_of(timer, struct traffic, next);
 	uint64_t now_ms = loop_now_ms(t->loop);
 
-	loop_timer_start(timer, TRAFFIC_INTERVAL_MS);
+	loop_timer_start(timer, t->config.interval_ms);
 	if (t->config.writes && t->pool.count == 0) {
 		if (now_ms - t->connected_ms < t->running * CONNECT_PAUSE_MS)
 			return;
@@ -139,6 +142,7 @@ struct traffic *traffic_start(const struct traffic_config *config)
 	struct traffic *t = NEW(struct traffic);
 
 	t->config = *config;
+	t->config.interval_ms = max(config->interval_ms, (uint64_t)TRAFFIC_INTERVAL_MS);
 	t->loop = loop_new(config->writes ? "writer" : "client");
 	http_pool_init(&t->pool);
 	pthread_mutex_init(&t->lock, NULL);
@@ -158,17 +162,19 @@ static void on_stop(struct loop_post *post)
 
 void traffic_stop(struct traffic *t)
 {
-	if (t == NULL)
+	if (t == NULL || t->loop == NULL)
 		return;
 	loop_post(t->loop, &t->stop, on_stop);
 	loop_thread_join(t->loop);
 	loop_free(t->loop);
+	t->loop = NULL;
 }
 
 void traffic_free(struct traffic *t)
 {
 	if (t == NULL)
 		return;
+	traffic_stop(t);
 	pthread_mutex_destroy(&t->lock);
 	free(t->samples);
 	free(t);
@@ -182,6 +188,26 @@ struct sample_figures traffic_sum_up(struct traffic *t, uint64_t begin_ms, uint6
 	f = samples_sum_up(t->samples, t->count, begin_ms, end_ms);
 	pthread_mutex_unlock(&t->lock);
 	return f;
+}
+
+static bool has_only_successes(struct traffic *t, uint64_t period_ms, uint64_t ago_ms)
+{
+	const uint64_t end_ms = system_monotonic_ms() - ago_ms;
+	const struct sample_figures f =
+		traffic_sum_up(t, end_ms - period_ms - t->config.interval_ms, end_ms);
+
+	return f.failed == 0 && f.running == 0 && f.succeeded > 0;
+}
+
+/* Over a slow network, the latest requests are always still running. */
+bool traffic_is_working(struct traffic *t, uint64_t period_ms)
+{
+	const uint64_t now_ms = system_monotonic_ms();
+
+	if (traffic_sum_up(t, now_ms - TRAFFIC_TIMEOUT_MS, now_ms).failed > 0)
+		return false;
+	return has_only_successes(t, period_ms, QUICK_MS) ||
+	       has_only_successes(t, period_ms, TRAFFIC_TIMEOUT_MS);
 }
 
 const struct sample *traffic_samples(const struct traffic *t, size_t *ret_count)

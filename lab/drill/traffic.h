@@ -10,23 +10,26 @@
 #include "daemon/client/request.h"
 
 #define TRAFFIC_INTERVAL_MS 25
-/* Of a GET: below the second after which TCP repeats its SYN, which a Service might send to another pod. */
-#define TRAFFIC_TIMEOUT_MS 900
+#define TRAFFIC_TIMEOUT_MS  2000 /* Of a GET. TCP repeats its SYN once in that time. */
 
 struct traffic_config {
 	struct request_target to; /* Borrowed, like the path. */
 	const char *path;
 	const char *host; /* The header; NULL = the default. */
 	bool writes; /* Request N creates the ConfigMap "write-N" at the path. Otherwise each is a GET. */
+	size_t write_bytes;   /* Of data in each. */
+	uint64_t interval_ms; /* At least TRAFFIC_INTERVAL_MS. */
 };
 
 struct traffic;
 struct traffic *traffic_start(const struct traffic_config *config);
-/* Returns when all requests have ended. Like traffic_free, it accepts NULL. */
+/* Both return when all requests have ended, and accept NULL. */
 void traffic_stop(struct traffic *t);
-void traffic_free(struct traffic *t); /* After traffic_stop. */
+void traffic_free(struct traffic *t);
 
 struct sample_figures traffic_sum_up(struct traffic *t, uint64_t begin_ms, uint64_t end_ms);
+/* Whether all requests of a recent period of this length have succeeded. */
+bool traffic_is_working(struct traffic *t, uint64_t period_ms);
 /* After traffic_stop. */
 const struct sample *traffic_samples(const struct traffic *t, size_t *ret_count);
 

@@ -2,6 +2,7 @@
 /* lab/drill: the figures of a drill, and its verdict. */
 #include "lab/drill/report.h"
 #include "lab/drill/renewal.h"
+#include "lab/drill/steps.h"
 #include "tests/lib/test.h"
 
 #define OK(sent, ended)                                                                            \
@@ -21,12 +22,14 @@ TEST(drill, figures_of_the_period_from_1000_to_2000)
 		struct sample_figures want;
 	} cases[] = {
 		{ { OK(900, 1500), OK(2000, 2010) }, 2, { .gap_ms = 1000 } },
-		{ { OK(1000, 1100), FAILED(1200, 2100), OK(1700, 1750) }, 3, { 2, 1, 650, 200 } },
-		{ { OK(1000, 1900), OK(1100, 1200), OK(1500, 1600) }, 3, { 3, 0, 400, 0 } },
-		{ { OK(1100, 1200), { 1300, 0, SAMPLE_RUNNING } }, 2, { 1, 0, 800, 0 } },
+		{ { OK(1000, 1100), FAILED(1200, 2100), OK(1700, 1750) },
+		  3,
+		  { 2, 1, 650, 200, 100 } },
+		{ { OK(1000, 1900), OK(1100, 1200), OK(1500, 1600) }, 3, { 3, 0, 400, 0, 900 } },
+		{ { OK(1100, 1200), { 1300, 0, SAMPLE_RUNNING } }, 2, { 1, 0, 800, 0, 100, 1 } },
 		{ { FAILED(1100, 1200), FAILED(1300, 1310), OK(1900, 2500) },
 		  3,
-		  { 1, 2, 1000, 300 } },
+		  { 1, 2, 1000, 300, 600 } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -37,14 +40,49 @@ TEST(drill, figures_of_the_period_from_1000_to_2000)
 		CHECK_INT(got.failed, cases[i].want.failed);
 		CHECK_INT(got.gap_ms, cases[i].want.gap_ms);
 		CHECK_INT(got.failing_ms, cases[i].want.failing_ms);
+		CHECK_INT(got.slowest_ms, cases[i].want.slowest_ms);
+		CHECK_INT(got.running, cases[i].want.running);
 	}
+}
+
+TEST(drill, waiting_connections_are_reset_when_the_last_to_the_machine_is)
+{
+	const struct waiter_sample samples[] = { { WAITER_ENDED, 7000, "a" },
+						 { WAITER_ENDED, 6000, "a" },
+						 { WAITER_ENDED, 2000, "b" },
+						 { WAITER_OPEN, 0, "b" } };
+	const char *const hit[] = { "a", "b" };
+	struct wait_figures f = waiters_sum_up_pods(samples, 4, hit, 1, 1000);
+
+	CHECK(f.state == WAIT_RESET && f.reset_ms == 6000 && f.others_reset == 1);
+	CHECK(waiters_sum_up_pods(samples, 4, hit, 2, 1000).state == WAIT_HANGS);
+	f = waiters_sum_up_pods(samples, 4, hit, 0, 1000);
+	CHECK(f.state == WAIT_NONE && f.others_reset == 3);
+	CHECK(waiters_sum_up_api(samples + 3, 1, true, 1000).state == WAIT_HANGS);
+	CHECK_INT(waiters_sum_up_api(samples, 4, true, 1000).reset_ms, 6000);
+	CHECK_INT(waiters_sum_up_api(samples, 4, false, 1000).others_reset, 3);
+}
+
+TEST(drill, rounds_repeat_the_chosen_parts_of_one_workload_before_the_next)
+{
+	scoped_buf steps = { 0 }, names = { 0 };
+	scoped_err struct err *e = steps_select("drain,pow,", 1, &steps);
+
+	CHECK(e != NULL && e->code == ERR_BAD_REQUEST);
+	CHECK(steps_select("fencing,drain,rollout,drain,", 2, &steps) == NULL);
+	for (size_t at = 0; at < steps.len; at += sizeof(struct step))
+		buf_printf(&names, "%s ", ((const struct step *)(steps.data + at))->part);
+	buf_add_byte(&names, 0);
+	CHECK_STR((const char *)names.data,
+		  "rollout drain rollout drain fencing fencing fencing fencing ");
 }
 
 TEST(drill, fails_if_a_write_or_the_application_is_lost)
 {
-	const struct drill_row rows[] = { { .is_whole = true, .requests[0].failed = 9 },
-					  { .is_whole = true, .lost = 1 },
-					  { .is_whole = false } };
+	const struct drill_row rows[] = { { .wholeness = DRILL_NO_MAJORITY,
+					    .requests[0].failed = 9 },
+					  { .wholeness = DRILL_WHOLE, .lost = 1 },
+					  { .wholeness = DRILL_NOT_WHOLE } };
 
 	CHECK(!drill_has_failed(rows, 1));
 	CHECK(drill_has_failed(rows, 2));
@@ -54,15 +92,20 @@ TEST(drill, fails_if_a_write_or_the_application_is_lost)
 TEST(drill, reports_only_the_entries_that_had_a_client)
 {
 	const struct drill_row row = {
+		.part = "power",
 		.fault = "power-off",
 		.machine = "agent-2+master-1",
 		.workload = "Deployment",
 		.of_leader = true,
 		.writes = { .succeeded = 70, .gap_ms = 450 },
-		.requests = { [ENTRY_NODE_PORT] = { 90, 10, 0, 2100 },
-			      [ENTRY_BALANCER] = { 80, 20, 0, 2500 } },
+		.requests = { [ENTRY_NODE_PORT] = { 90, 10, 30, 2100, 1020 },
+			      [ENTRY_BALANCER] = { 80, 20, 400, 2500, 1100 } },
 		.has_client = { [ENTRY_NODE_PORT] = true, [ENTRY_BALANCER] = true },
-		.is_whole = true,
+		.is_silent = true,
+		.is_serving = true,
+		.waits = { { WAIT_RESET, 6000, 2 }, { WAIT_HANGS } },
+		.replaced = 1,
+		.wholeness = DRILL_WHOLE,
 		.whole_ms = 7000,
 	};
 	scoped_buf table = { 0 }, json = { 0 };
@@ -71,27 +114,30 @@ TEST(drill, reports_only_the_entries_that_had_a_client)
 	buf_add_byte(&table, 0);
 	CHECK_STR(
 		(const char *)table.data,
-		"FAULT      MACHINE                    API PAUSE  FAILED REQUESTS            WHOLE "
-		"IN  LOST WRITES\n"
-		"power-off  agent-2+master-1 (leader)     0.45 s  10 of 100, last at 2.10 s    "
-		"7.00 "
-		"s  0 of 70\n"
-		"           by LoadBalancer                       20 of 100, last at 2.50 s\n");
+		"FAULT      MACHINE                     PAUSE  FAILED REQUESTS            SLOWEST  "
+		"WHOLE IN  LOST WRITES\n"
+		"power-off  agent-2+master-1 (leader)  0.45 s  10 of 100, last at 2.10 s   1.02 s  "
+		"  7.00 s  0 of 70\n"
+		"           by LoadBalancer            0.40 s  20 of 100, last at 2.50 s   1.10 s\n"
+		"           waiting at its pod                 reset at 6.00 s\n"
+		"           waiting at its master              still hangs\n"
+		"           waiting elsewhere                  2 reset\n");
 	drill_report_json(&row, 1, &json);
 	buf_add_byte(&json, 0);
 	CHECK_STR((const char *)json.data,
-		  "{\"faults\":[{\"fault\":\"power-off\",\"machine\":\"agent-2+master-1\","
-		  "\"leader\":true,"
-		  "\"apiPauseMs\":450,\"requests\":100,\"failedRequests\":10,\"failingMs\":2100,"
-		  "\"loadBalancer\":{\"requests\":100,\"failedRequests\":20,\"failingMs\":2500},"
-		  "\"workload\":\"Deployment\",\"wholeMs\":7000,"
-		  "\"acknowledgedWrites\":70,\"lostWrites\":0}]}\n");
+		  "{\"faults\":[{\"part\":\"power\",\"fault\":\"power-off\",\"machine\":\"agent-2+"
+		  "master-1\",\"leader\":true,\"apiPauseMs\":450,\"requests\":100,\"failedReq"
+		  "uests\":10,\"failingMs\":2100,\"slowestMs\":1020,\"pauseMs\":30,\"loadBala"
+		  "ncer\":{\"requests\":100,\"failedRequests\":20,\"failingMs\":2500,\"slowes"
+		  "tMs\":1100,\"pauseMs\":400},\"servesAgain\":true,\"podResetMs\":6000,\"mas"
+		  "terResetMs\":null,\"otherResets\":2,\"replacedPods\":1,\"workload\":\"Depl"
+		  "oyment\",\"wholeMs\":7000,\"acknowledgedWrites\":70,\"lostWrites\":0}]}\n");
 }
 
 TEST(drill, the_rows_of_another_workload_have_a_heading)
 {
 	const struct drill_row rows[] = {
-		{ .fault = "kill", .machine = "a", .workload = "Deployment" },
+		{ .fault = "kill", .machine = "a", .workload = "Deployment", .is_serving = true },
 		{ .fault = "pause", .machine = "a", .workload = "StatefulSet" }
 	};
 	scoped_buf table = { 0 };
@@ -105,9 +151,9 @@ TEST(drill, the_rows_of_another_workload_have_a_heading)
 TEST(drill, reports_where_a_lease_was_lost)
 {
 	const struct drill_row rows[] = {
-		{ .fault = "kill", .machine = "a", .workload = "", .lease = DRILL_LEASE_KEPT },
-		{ .fault = "kill", .machine = "b", .workload = "" },
-		{ .fault = "pause", .machine = "a", .workload = "", .lease = DRILL_LEASE_LOST },
+		{ "", "kill", "a", .workload = "", .lease = DRILL_LEASE_KEPT },
+		{ "", "kill", "b", .workload = "" },
+		{ "", "pause", "a", .workload = "", .lease = DRILL_LEASE_LOST },
 	};
 	scoped_buf text = { 0 };
 
