@@ -52,7 +52,7 @@
 #define CLEANUP_MS    5000  /* Collects what expires within this time in one update. */
 #define TABLE_MS      30000 /* The wait for the table after the start. */
 #define INPUTS_MS     5000  /* Limits overlapping waits for Secrets, ConfigMaps and guards. */
-#define SWEEPS        20    /* After the avoided addresses have changed. */
+#define SWEEPS        40    /* After the avoided addresses have changed. */
 #define PART          "Ingress"
 #define PART_LUA      "Lua of HAProxy"
 
@@ -140,6 +140,8 @@ void ingress_services_changed(struct ingress *i)
 	on_changed(i);
 	if (!stranded_sweep_is_outdated(&i->sweep, i->config.services))
 		return;
+	if (i->doing == DOING_NOTHING) /* Requests are waiting. */
+		schedule_update(i, i->endpoints_from_ms);
 	i->sweeps_left = SWEEPS;
 	if (!loop_timer_active(&i->sweep_timer))
 		loop_timer_start(&i->sweep_timer, 0);

@@ -9,7 +9,7 @@
 
 #include "agent/network/ingress/live/slots.h"
 
-#define STRANDED_SWEEP_MS 100
+#define STRANDED_SWEEP_MS 50
 
 /* ---- stranded.c (pure) ---- */
 
