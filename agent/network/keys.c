@@ -18,6 +18,7 @@ enum network_backend network_keys_backend(const struct config_agent *keys)
 	return NETWORK_HOST_GW;
 }
 
+/* [fields: unchecked] */
 bool network_keys_have_default_backend(const struct config_agent *keys)
 {
 	return network_keys_backend(keys) == NETWORK_AUTO &&

@@ -6,9 +6,9 @@
 #include "cli/output/listing.h"
 #include "daemon/version.h"
 
-#define INDENTED_COLUMNS  76
 #define ARGUMENTS_COLUMNS 64 /* Longer ones get a line of their own. */
 #define HELP_COLUMNS      80
+#define INDENTED_COLUMNS  (HELP_COLUMNS - 4)
 #define LABEL_MAX         30 /* The choices of a longer option move to its description. */
 #define SHARED_MIN        3  /* The reference page explains an option of so many commands once. */
 #define TITLE             "a Kubernetes-compatible, highly available cluster in one program"

@@ -2,7 +2,7 @@
 /*
  * io: merges the settings of the cluster with an agent's file. Keys that apply at once go to the
  * agent's parts; the others wait for a restart. What does not fit the file, or cannot be saved, is
- * named in a note, and the agent continues without it. [fields: unchecked]
+ * named in a note, and the agent continues without it.
  */
 #define LOG_COMPONENT "agent"
 #include "daemon/config/agent_settings.h"

@@ -379,6 +379,23 @@ bool application_may_use(struct application *app, const char *node)
 	       value_count(value_path(&object, "spec.taints")) == 0;
 }
 
+bool application_may_reach(struct application *app, const char *master)
+{
+	scoped_err struct err *e = NULL;
+	scoped_arena a = { 0 };
+	struct value slice;
+
+	e = request_api(&app->api, "GET",
+			"/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes",
+			NULL, &a, &slice);
+	if (e != NULL)
+		return false;
+	VALUE_FOR(endpoint, value_get(&slice, "endpoints"))
+		if (value_list_has(value_get(endpoint, "addresses"), BYTES_STR(master)))
+			return true;
+	return false;
+}
+
 struct err *application_count_lost(struct application *app, const struct sample *writes,
 				   size_t count, size_t *ret)
 {

@@ -71,6 +71,8 @@ struct err *application_find_pods(struct application *app, const struct workload
 				  struct application_pods *ret) MUST_CHECK;
 /* One attempt: whether the Node is ready and has no taints. */
 bool application_may_use(struct application *app, const char *node);
+/* One attempt: whether the master with this address is an endpoint of the Service kubernetes. */
+bool application_may_reach(struct application *app, const char *master);
 /* Counts the acknowledged writes (traffic.h) that the cluster does not have. */
 struct err *application_count_lost(struct application *app, const struct sample *writes,
 				   size_t count, size_t *ret) MUST_CHECK;

@@ -153,9 +153,28 @@ static void end_majority(struct drill *d)
 	}
 }
 
-static struct err *choose_machines(struct drill *d)
+/* A master stays out of the Service for up to two minutes after a fault, and its next one would then hurt nobody. */
+static struct err *choose_follower(struct drill *d, const struct topology_node *leader)
 {
 	const struct topology *t = &d->cluster.topology;
+
+	for (struct wait w = { 2 * DRILL_SETTLE_MS, DRILL_HOLDER_MS,
+			       "a follower that serves clients" };
+	     wait_again(&w);) {
+		for (const struct topology_node *n = t->nodes; n < t->nodes + t->master_count;
+		     n++) {
+			if (n != leader && application_may_reach(&d->app, n->address)) {
+				add_hit(&d->scene, n);
+				return NULL;
+			}
+		}
+		TRY(drill_pause());
+	}
+	return err_new(ERR_TIMEOUT, "no follower is an endpoint of the Service kubernetes");
+}
+
+static struct err *choose_machines(struct drill *d)
+{
 	const struct topology_node *leader = NULL;
 	struct scene *s = &d->scene;
 
@@ -166,7 +185,7 @@ static struct err *choose_machines(struct drill *d)
 	add_hit(s, s->node);
 	add_hit(s, s->leader);
 	if (s->step->of_follower)
-		add_hit(s, &t->nodes[leader == &t->nodes[0]]);
+		TRY(choose_follower(d, leader));
 	if (s->step->kind == STEP_MAJORITY)
 		end_majority(d);
 	s->entry = find_other_node(d, false);

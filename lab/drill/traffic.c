@@ -56,10 +56,12 @@ static void on_done(struct http_request *r, const struct err *e)
 {
 	struct attempt *a = container_of(r, struct attempt, http);
 	struct traffic *t = a->traffic;
+	/* The header acknowledges a write, but a page needs its body. */
+	const bool has_succeeded = a->status / 100 == 2 && (e == NULL || t->config.writes);
 
 	pthread_mutex_lock(&t->lock);
 	t->samples[a->number].ended_ms = system_monotonic_ms();
-	t->samples[a->number].state = a->status / 100 == 2 ? SAMPLE_SUCCEEDED : SAMPLE_FAILED;
+	t->samples[a->number].state = has_succeeded ? SAMPLE_SUCCEEDED : SAMPLE_FAILED;
 	pthread_mutex_unlock(&t->lock);
 	loop_timer_stop(&a->deadline);
 	free(a);
