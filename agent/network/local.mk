@@ -231,6 +231,10 @@ EXTRA_DIST += tests/e2e/check/dns_peer.py tests/e2e/check/tcp_peer.py tests/lib/
 bench-network: tests/e2e/netnode tests/bench/proxy-rules
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-network
 .PHONY: bench-network
+EXTRA_DIST += tests/bench/bench-reach
+bench-reach: tests/e2e/netnode
+	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-reach
+.PHONY: bench-reach
 EXTRA_DIST += tests/bench/bench-dns
 bench-dns: all
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-dns

@@ -53,12 +53,14 @@ static struct err *remove_rules(bool v6)
 	/* Deleting a table that does not exist would be an error. */
 	static const char v4_rules[] = "add table ip tripod\ndelete table ip tripod\n"
 				       "add table ip tripod_policy\ndelete table ip tripod_policy\n"
+				       "add table ip tripod_reach\ndelete table ip tripod_reach\n"
 				       "add table bridge tripod\ndelete table bridge tripod\n"
 				       "add table bridge tripod_sources\n"
 				       "delete table bridge tripod_sources\n",
 			  v6_rules[] =
 				  "add table ip6 tripod\ndelete table ip6 tripod\n"
-				  "add table ip6 tripod_policy\ndelete table ip6 tripod_policy\n";
+				  "add table ip6 tripod_policy\ndelete table ip6 tripod_policy\n"
+				  "add table ip6 tripod_reach\ndelete table ip6 tripod_reach\n";
 	struct nft *nft = nft_new(NULL);
 	struct err *e = nft_now(nft, BYTES_STR(v4_rules));
 

@@ -14,6 +14,7 @@
  */
 #include "agent/network/reach/reach_rules.h"
 
+#include "agent/network/pod/cni.h"
 #include "agent/network/reach/packet_log.h"
 #include "agent/network/reach/reachability.h"
 #include "agent/network/reach/segment_socket.h"
@@ -93,13 +94,25 @@ static void begin_chain(const struct table *t, const char *name, const char *hoo
 		   hook, priority);
 }
 
+/* Most packets of a busy pod network end here, after one lookup. */
+static void write_shortcuts(const struct table *t, const char *field, const char *set)
+{
+	scoped_arena a = { 0 };
+
+	for (unsigned bits = 0; bits < count_address_bits(t); bits++)
+		if (t->has_length[bits])
+			buf_printf(t->out, "%s @%s accept\n", format_key(t, &a, field, bits), set);
+}
+
 /* After masquerading. The agent's own probes are no traffic. */
 static void write_leaving(const struct table *t, unsigned proxy_user)
 {
 	const unsigned all = count_address_bits(t);
 	scoped_arena a = { 0 };
 
-	buf_printf(t->out, "chain asking {\ntcp dport %d meta skuid 0 accept\n", PEER_GATEWAY_PORT);
+	buf_add_str(t->out, "chain asking {\n");
+	write_shortcuts(t, "daddr", "sent");
+	buf_printf(t->out, "tcp dport %d meta skuid 0 accept\n", PEER_GATEWAY_PORT);
 	for (unsigned bits = 0; bits < all; bits++)
 		if (t->has_length[bits])
 			buf_printf(t->out, "%s @peers_%u goto sent_%u\n",
@@ -108,29 +121,28 @@ static void write_leaving(const struct table *t, unsigned proxy_user)
 	buf_printf(t->out, "meta l4proto tcp meta skuid %u %s daddr @peers_%u goto sent_%u\n}\n",
 		   proxy_user, t->ip, all, all);
 	begin_chain(t, "leaving", "postrouting", 110);
-	buf_add_str(t->out, "ct direction original goto asking\n}\n");
+	buf_add_str(t->out, "ct direction original oifname != \"" CNI_BRIDGE "\" goto asking\n}\n");
 }
 
-/* After connection tracking, before translation. The answer to an imitation may have no connection. */
+/* After connection tracking, before translation. The answer to an imitation may have no connection, and the
+ * agent's own segments in a peer's name come through lo. */
 static void write_arriving(const struct table *t)
 {
-	const unsigned all = count_address_bits(t);
 	scoped_arena a = { 0 };
 
-	buf_printf(t->out,
-		   "chain client {\nct reply %s saddr @silent tcp flags & (ack | rst) == ack " LIMIT
-		   " log prefix \"" REPORT_CLIENT "\" group %d\n}\n",
-		   t->ip, PACKET_LOG_GROUP);
-	begin_chain(t, "local_client", "output", -150);
-	buf_add_str(t->out, "ct direction original goto client\n}\n");
 	begin_chain(t, "arriving", "prerouting", -150);
-	buf_printf(t->out, "ct direction original goto client\nmeta priority %x:%x accept\n",
-		   SEGMENT_PRIORITY >> 16, SEGMENT_PRIORITY & 0xffff);
-	for (unsigned bits = 0; bits <= all; bits++)
+	buf_add_str(t->out, "ct direction original accept\niifname \"" CNI_BRIDGE
+			    "\" accept\niifname \"lo\" accept\n");
+	write_shortcuts(t, "saddr", "heard");
+	for (unsigned bits = 0; bits <= count_address_bits(t); bits++)
 		if (t->has_length[bits])
 			buf_printf(t->out, "%s @expected goto heard_%u\n",
 				   format_key(t, &a, "saddr", bits), bits);
-	buf_printf(t->out, "%s saddr @silent goto heard_%u\n}\n", t->ip, all);
+	buf_add_str(t->out, "}\n");
+	begin_chain(t, "silent_arriving", "prerouting", -149);
+	buf_add_str(t->out, "}\n");
+	begin_chain(t, "silent_output", "output", -149);
+	buf_add_str(t->out, "}\n");
 }
 
 /* Answers the probes of other nodes before a firewall of this machine can drop them. */
@@ -177,6 +189,26 @@ void reach_rules_write(const struct peer_list *peers, bool v6, unsigned proxy_us
 		   SEGMENT_PRIORITY & 0xffff);
 }
 
+/* These chains are empty while no peer is silent, which saves their lookups. */
+static void write_silent_rules(bool v6, struct buf *out)
+{
+	static const char *const chains[] = { "silent_arriving", "silent_output" };
+	const char *ip = v6 ? "ip6" : "ip";
+
+	for (size_t i = 0; i < ARRAY_SIZE(chains); i++)
+		buf_printf(out,
+			   "add rule %s " TABLE
+			   " %s ct direction original ct reply %s saddr @silent "
+			   "tcp flags & (ack | rst) == ack " LIMIT " log prefix \"" REPORT_CLIENT
+			   "\" group %d\n",
+			   ip, chains[i], ip, PACKET_LOG_GROUP);
+	buf_printf(out, "add rule %s " TABLE " silent_arriving ct direction original accept\n", ip);
+	buf_printf(out,
+		   "add rule %s " TABLE " silent_arriving iifname != \"lo\" %s saddr @silent "
+		   "goto heard_%u\n",
+		   ip, ip, v6 ? 128U : 32U);
+}
+
 void reach_rules_write_silent(const struct cidr *ranges, size_t count, bool v6, struct buf *out)
 {
 	const char *ip = v6 ? "ip6" : "ip";
@@ -184,6 +216,8 @@ void reach_rules_write_silent(const struct cidr *ranges, size_t count, bool v6, 
 	size_t written = 0;
 
 	buf_printf(out, "flush set %s " TABLE " silent\n", ip);
+	buf_printf(out, "flush chain %s " TABLE " silent_arriving\n", ip);
+	buf_printf(out, "flush chain %s " TABLE " silent_output\n", ip);
 	for (size_t i = 0; i < count; i++) {
 		if (ip_is_v6(&ranges[i].ip) != v6)
 			continue;
@@ -191,6 +225,8 @@ void reach_rules_write_silent(const struct cidr *ranges, size_t count, bool v6, 
 			buf_printf(out, "add element %s " TABLE " silent { ", ip);
 		buf_printf(out, "%s, ", cidr_text_short(&ranges[i], text));
 	}
-	if (written > 0)
-		buf_add_str(out, "}\n");
+	if (written == 0)
+		return;
+	buf_add_str(out, "}\n");
+	write_silent_rules(v6, out);
 }
