@@ -254,9 +254,10 @@ static void ask_observer(const struct fitness *f, const struct fitness_observer 
 	p->agents_against += !o->is_master;
 	p->masters_against += o->is_master;
 	p->is_certain |= cost >= DEAD_MS;
-	if (len + strlen(o->name) + sizeof(", master ") <= sizeof(p->complainers))
-		snprintf(p->complainers + len, sizeof(p->complainers) - len, "%s%s %s",
-			 len > 0 ? ", " : "", o->is_master ? "master" : "node", o->name);
+	if (len + strlen(o->name) + sizeof(", ") <= sizeof(p->complainers) &&
+	    strstr(p->complainers, o->name) == NULL)
+		snprintf(p->complainers + len, sizeof(p->complainers) - len, "%s%s",
+			 len > 0 ? ", " : "", o->name);
 }
 
 /* Its clients would follow the virtual IP or the Service, and overload the next master. */

@@ -32,7 +32,7 @@ struct fitness_verdict {
 	char master[FITNESS_NAME_MAX]; /* "" = an unused place. */
 	enum fitness_state state;
 	enum fitness_fault fault;               /* The last one. */
-	char complainers[FITNESS_NAME_MAX * 3]; /* Of FITNESS_UNANSWERED: "master m2, node n1". */
+	char complainers[FITNESS_NAME_MAX * 3]; /* Some, for FITNESS_UNANSWERED: "m2, n1". */
 };
 
 /* One request of an observer to the API of a master (net/http/http_trials.h). */

@@ -83,7 +83,7 @@ TEST(health, blames_the_peer_port_if_the_leader_misses_a_running_master)
 #define LED(unseen, other)                                                                         \
 	"status: {hasLeader: true, members: [" ASKED("a", "role: leader, unseen: [" unseen "]")    \
 		ASKED("b", other) "]}"
-#define UNFIT(fault) "unfit: [{name: b, fault: " fault ", observers: node n}]"
+#define UNFIT(fault) "unfit: [{name: b, fault: " fault ", observers: n1}]"
 #define JUDGED(leader, other)                                                                      \
 	"status: {hasLeader: true, members: [" ASKED("a", "role: leader, term: 2, " leader)        \
 		ASKED("b", other) "]}"
@@ -91,8 +91,7 @@ TEST(health, blames_the_peer_port_if_the_leader_misses_a_running_master)
 TEST(health, names_the_master_that_the_leader_finds_unfit)
 {
 	static const struct health_case cases[] = {
-		{ JUDGED(UNFIT("unanswered"), ""), "error master b",
-		  "from node n fail or are slow" },
+		{ JUDGED(UNFIT("unanswered"), ""), "error master b", "from n1 fail or are slow" },
 		{ JUDGED(UNFIT("starved"), "role: down"), "error master b", "seldom gets a CPU" },
 		{ JUDGED(UNFIT("flapping"), ""), "error master b", "keeps losing contact" },
 		{ JUDGED("", "unfit: [{name: a, fault: flapping}]"), "" },

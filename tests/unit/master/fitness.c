@@ -252,7 +252,7 @@ TEST(fitness, one_node_counts_among_few_but_not_among_many)
 	run_world(few, 60);
 	run_world(many, 60);
 	CHECK_INT(state_of(few, 0), FITNESS_FAILING);
-	CHECK_STR(few->fitness[1].masters[0].verdict.complainers, "node e");
+	CHECK_STR(few->fitness[1].masters[0].verdict.complainers, "e");
 	CHECK_INT(count_changes(many, 0), 0);
 }
 
