@@ -329,6 +329,12 @@ bench-failover: all
 	$(top_srcdir)/tests/bench/bench-failover --build $(abs_top_builddir) $(BENCH_FAILOVER_FLAGS)
 .PHONY: bench-failover
 
+# A power cut of the leader, seen at the virtual IP and the Service kubernetes (docs/internals/tests/measurements.md), as root.
+EXTRA_DIST += tests/bench/bench-virtual-ip
+bench-virtual-ip: all
+	$(top_srcdir)/tests/bench/bench-virtual-ip --build $(abs_top_builddir)
+.PHONY: bench-virtual-ip
+
 # What finding them costs at rest (docs/internals/tests/measurements.md), as root. BENCH_PROBES_FLAGS: see tests/bench/bench-probes --help.
 EXTRA_DIST += tests/bench/bench-probes
 bench-probes: tripod tripod-pause

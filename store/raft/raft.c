@@ -269,6 +269,27 @@ static void translate_entry_update(struct raft_core *c, const struct raft_update
 }
 
 /* `ours` are the entries of the event (RECEIVE, SUBMIT). */
+/*
+ * The core draws a timeout from T to 2 T, and the virtual IP is silent for as long as the quickest
+ * follower waits. So the first of them, by id, waits at most 1.4 T, and each further one 0.2 T more.
+ * Pauses of the leader below that cause no more elections than without this limit.
+ */
+static void limit_election_timeout(struct raft_core *c)
+{
+	const struct raft_configuration *conf = &c->raft.configuration;
+	unsigned *timeout_ms = &c->raft.follower_state.randomized_election_timeout;
+	unsigned rank = 0;
+
+	if (raft_state(&c->raft) != RAFT_FOLLOWER ||
+	    c->raft.follower_state.current_leader.id == 0 ||
+	    c->election_ms != c->config.election_ms)
+		return;
+	for (unsigned i = 0; i < conf->n; i++)
+		rank += conf->servers[i].role == RAFT_VOTER && conf->servers[i].id < c->config.id &&
+			conf->servers[i].id != c->raft.follower_state.current_leader.id;
+	*timeout_ms = min(*timeout_ms, c->election_ms * (7 + rank) / 5);
+}
+
 static struct err *run_step(struct raft_core *c, struct raft_event *event,
 			    const struct log_entry *ours, struct raft_fx *fx)
 {
@@ -295,6 +316,7 @@ static struct err *run_step(struct raft_core *c, struct raft_event *event,
 	translate_messages(c, &update, fx);
 	if (fx->role_changed && raft_state(&c->raft) == RAFT_LEADER)
 		raft_core_election_normal(c);
+	limit_election_timeout(c);
 	return NULL;
 }
 

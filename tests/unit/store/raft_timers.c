@@ -46,6 +46,32 @@ TEST(raft_timers, a_short_timeout_lasts_until_it_is_ended)
 	raft_core_free(c);
 }
 
+TEST(raft_timers, followers_of_a_leader_wait_at_most_for_their_rank)
+{
+	const struct conf three = {
+		{ { 1, CONF_VOTER, "a" }, { 2, CONF_VOTER, "b" }, { 3, CONF_VOTER, "c" } }, 3
+	};
+	struct log_entry entry = { .term = 1, .kind = WAL_CHANGE, .data = conf_encode(&three) };
+	uint64_t longest_ms[2] = { 0 };
+
+	for (uint32_t seed = 0; seed < 100; seed++) {
+		struct raft_rpc heartbeat = { RAFT_RPC_APPEND, 1, 2, .append = { 1, 1 } };
+		struct raft_core *c = raft_core_new(&(struct raft_core_config){
+			2 + seed % 2, three.members[1 + seed % 2].name, 250, 50, seed });
+		struct raft_fx fx;
+
+		raft_core_now(c, START_MS);
+		CHECK_OK(raft_core_start(c, 1, 0, &(struct raft_marker){ 0 }, 1, &entry, 1, &fx));
+		CHECK_OK(raft_core_receive(c, &heartbeat, &fx));
+		CHECK(is_due(c, START_MS, 250));
+		longest_ms[seed % 2] = max(longest_ms[seed % 2], raft_core_deadline(c) - START_MS);
+		raft_core_free(c);
+	}
+	CHECK_INT(longest_ms[0], 350);
+	CHECK_INT(longest_ms[1], 400);
+	blob_unref(entry.data);
+}
+
 TEST(raft_timers, a_witness_waits_four_more_timeouts_unless_it_campaigns)
 {
 	struct raft_core *c = start_follower(true);
