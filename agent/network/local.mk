@@ -173,9 +173,9 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/lib/sample.h \
 	tests/unit/agent/change_times.c \
 	tests/unit/agent/cni.c \
-	tests/unit/agent/path.c \
 	tests/unit/agent/dns.c \
 	tests/unit/agent_network/departure.c \
+	tests/unit/agent_network/path.c \
 	tests/unit/agent_network/dns_cache.c \
 	tests/unit/agent_network/dns_forward.c \
 	tests/unit/agent/balancer_addresses.c \

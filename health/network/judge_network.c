@@ -254,7 +254,7 @@ static const char *compare_links(const struct mesh *m, const struct value *machi
 				    arena_cidr_text(j->a, &own), arena_cidr_text(j->a, &theirs));
 	if (!cidr_has(&own, &theirs.ip) && value_is(find_mode(machine), "host-gw"))
 		return "they are in different subnets, which host-gw does not connect: set "
-		       "podNetwork to auto";
+		       "podNetwork to auto or vxlan";
 	return NULL;
 }
 
@@ -281,7 +281,7 @@ static const char *advise(const struct mesh *m, enum fault fault, const struct v
 			 "rule'";
 	else if (advice == NULL)
 		advice = "check 'ip route' and 'ip rule'; if the network drops packets with the "
-			 "addresses of pods, set podNetwork to auto";
+			 "addresses of pods, set podNetwork to auto or vxlan";
 	return advise_between_nodes(m->j, machine, advice);
 }
 

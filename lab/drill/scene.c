@@ -13,7 +13,7 @@
 #define WORKING_MS   500 /* Without a failed request, before a fault. */
 #define INGRESS_PORT 80
 #define API_PORT     443
-#define CALM_WRITES  100 /* More could not be listed in time over a bad network. */
+#define CALM_WRITES  10 /* Over a slow network, deleting more would take too long. */
 #define LARGE_BYTES  2000
 
 /* ---- a healthy cluster ---- */
