@@ -10,7 +10,7 @@
 #include "net/conn/conn.h"
 
 #define HTTP_TRIAL_PATH   "/tripod/trial"
-#define HTTP_TRIAL_BYTES  2000
+#define HTTP_TRIAL_BYTES  1500
 #define HTTP_TRIAL_MS     2000       /* The time that it may take. */
 #define HTTP_TRIAL_FAILED UINT32_MAX /* No response, or the status 503. */
 

@@ -32,7 +32,7 @@
 #define PAUSE_FIRST_MS     2000
 #define PAUSE_MAX_MS       3600000
 
-#define CALM_ROUND_MS  20000
+#define CALM_ROUND_MS  30000
 #define DOUBT_ROUND_MS 3000
 #define DOUBT_MS       10000
 #define QUICK_MS       30000

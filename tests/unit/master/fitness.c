@@ -235,7 +235,7 @@ TEST(fitness, a_master_that_only_the_nodes_miss_is_found)
 		run_world(w, 30);
 		for (size_t node = w->shape.first_node; node < MACHINES; node++)
 			set_loss(w, 0, node, 100);
-		run_world(w, 30);
+		run_world(w, 40);
 		CHECK_INT(state_of(w, 0), FITNESS_FAILING);
 		CHECK(fitness_is_replaceable(&w->fitness[0], "a"));
 		CHECK_INT(count_changes(w, 1), 1);
@@ -350,5 +350,5 @@ TEST(fitness, a_calm_cluster_makes_few_trials)
 	run_world(w, 60);
 	w->trials = 0;
 	run_world(w, 600);
-	CHECK_INT(w->trials, 600 / 20 * 3 * 3);
+	CHECK_INT(w->trials, 600 / 30 * 3 * 3);
 }
