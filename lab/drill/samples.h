@@ -33,7 +33,8 @@ struct sample_figures samples_sum_up(const struct sample *samples, size_t count,
 struct waiter_sample {
 	enum { WAITER_OPENING, WAITER_OPEN, WAITER_ENDED } state;
 	uint64_t ended_ms;
-	char node[24]; /* "" = unknown. */
+	char node[24];  /* "" = unknown. */
+	char cause[96]; /* Of its end. */
 };
 
 struct wait_figures {

@@ -233,6 +233,8 @@ static bool is_over(const struct trial *t)
 
 	if (elapsed_ms < t->scene->duration_ms)
 		return false;
+	if (t->scene->step->kind == STEP_CALM && row->wholeness == DRILL_WHOLE)
+		return true;
 	return elapsed_ms >= t->drill->timeout_ms ||
 	       (row->wholeness != DRILL_NOT_WHOLE && row->is_serving &&
 		row->lease != DRILL_LEASE_UNDECIDED && !awaits_reset);
@@ -271,6 +273,21 @@ static struct err *watch_fault(struct trial *t)
 }
 
 /* ---- counting ---- */
+
+static void explain_false_alarms(const struct trial *t)
+{
+	struct waiter_sample samples[WAITERS_COUNT];
+
+	for (enum wait_target i = 0; i < WAIT_COUNT; i++) {
+		waiters_read(t->scene->waiters[i], samples);
+		for (const struct waiter_sample *s = samples; s < samples + WAITERS_COUNT; s++)
+			if (s->state == WAITER_ENDED)
+				progress("a connection to %s ended after %.1f s: %s",
+					 i == WAIT_API ? "the API" : s->node,
+					 ((double)s->ended_ms - (double)t->begin_ms) / 1000,
+					 s->cause);
+	}
+}
 
 static struct err *sum_up(const struct trial *t, uint64_t end_ms)
 {
@@ -335,6 +352,8 @@ struct err *trial_run(struct drill *d, struct drill_row *row)
 	t.caused_ms = system_monotonic_ms();
 	e = e ?: watch_fault(&t);
 	end_ms = system_monotonic_ms();
+	if (d->scene.step->kind == STEP_CALM)
+		explain_false_alarms(&t);
 	scene_stop(&d->scene);
 	e = err_keep_first(e, undo_fault(d));
 	return e ?: sum_up(&t, end_ms);

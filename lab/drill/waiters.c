@@ -70,6 +70,8 @@ static void on_done(struct http_request *r, const struct err *e)
 		pthread_mutex_lock(&w->all->lock);
 		w->sample.state = WAITER_ENDED;
 		w->sample.ended_ms = system_monotonic_ms();
+		snprintf(w->sample.cause, sizeof(w->sample.cause), "%s",
+			 e != NULL ? e->message : "the server has ended its response");
 		pthread_mutex_unlock(&w->all->lock);
 	}
 }
