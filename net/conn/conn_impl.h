@@ -156,8 +156,9 @@ void conn_flush(struct conn *conn);
 
 /* net/conn/conn_liveness.c */
 struct tcp_timeouts {
-	int keepalive_s; /* The silence before the first keepalive, and between them; 0 = none. */
-	int keepalives;  /* How many may stay unanswered. */
+	int keepalive_s;     /* The silence before the first keepalive; 0 = none. */
+	int repeat_s;        /* Between those that are not answered. */
+	int keepalives;      /* How many may stay unanswered. */
 	int user_timeout_ms; /* 0 = none. */
 };
 struct tcp_timeouts conn_liveness_timeouts(struct conn_liveness policy); /* Pure. */

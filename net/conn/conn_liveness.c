@@ -13,8 +13,10 @@
 
 #include "net/conn/conn_impl.h"
 
-#define KEEPALIVES 3 /* Within dead_after_ms, unless the connection is watched. */
-#define CHECK_MS   10000
+#define KEEPALIVES 3 /* Idle periods within dead_after_ms, unless the connection is watched. */
+/* Repeats are so much more frequent: at a loss of 5 %, one in a thousand rounds of three probes is lost entirely. */
+#define REPEATS  5
+#define CHECK_MS 10000
 
 struct tcp_timeouts conn_liveness_timeouts(struct conn_liveness policy)
 {
@@ -24,10 +26,12 @@ struct tcp_timeouts conn_liveness_timeouts(struct conn_liveness policy)
 	if (policy.dead_after_ms == 0)
 		return t;
 	if (policy.is_watched) {
-		t.keepalive_s = 1;
+		t.keepalive_s = t.repeat_s = 1;
 		t.keepalives = min(max(dead_after_s, KEEPALIVES), 127); /* Linux refuses more. */
 	} else {
 		t.keepalive_s = max(dead_after_s / KEEPALIVES, 1);
+		t.repeat_s = max(t.keepalive_s / REPEATS, 1);
+		t.keepalives = KEEPALIVES * t.keepalive_s / t.repeat_s;
 	}
 	if (!policy.allows_pauses)
 		t.user_timeout_ms = (int)policy.dead_after_ms;
@@ -42,7 +46,7 @@ void conn_liveness_apply(int fd, struct conn_liveness policy)
 	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &keeps_alive, sizeof(int));
 	if (keeps_alive) {
 		setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &t.keepalive_s, sizeof(int));
-		setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &t.keepalive_s, sizeof(int));
+		setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &t.repeat_s, sizeof(int));
 		setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &t.keepalives, sizeof(int));
 	}
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &t.user_timeout_ms, sizeof(int));

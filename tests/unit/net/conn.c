@@ -626,19 +626,20 @@ TEST(conn, the_options_of_a_socket_follow_from_its_policy)
 		struct conn_liveness policy;
 		struct tcp_timeouts want;
 	} rows[] = {
-		{ { 0 }, { 0, 3, 0 } },
-		{ { .dead_after_ms = 500 }, { 1, 3, 500 } },
-		{ { .dead_after_ms = 20000 }, { 6, 3, 20000 } },
-		{ { .dead_after_ms = 30000, .allows_pauses = true }, { 10, 3, 0 } },
-		{ { .dead_after_ms = 20000, .is_watched = true }, { 1, 20, 20000 } },
+		{ { 0 }, { 0, 0, 3, 0 } },
+		{ { .dead_after_ms = 500 }, { 1, 1, 3, 500 } },
+		{ { .dead_after_ms = 20000 }, { 6, 1, 18, 20000 } },
+		{ { .dead_after_ms = 30000, .allows_pauses = true }, { 10, 2, 15, 0 } },
+		{ { .dead_after_ms = 20000, .is_watched = true }, { 1, 1, 20, 20000 } },
 		{ { .dead_after_ms = 600000, .allows_pauses = true, .is_watched = true },
-		  { 1, 127, 0 } },
+		  { 1, 1, 127, 0 } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		const struct tcp_timeouts got = conn_liveness_timeouts(rows[i].policy);
 
 		CHECK_INT(got.keepalive_s, rows[i].want.keepalive_s);
+		CHECK_INT(got.repeat_s, rows[i].want.repeat_s);
 		CHECK_INT(got.keepalives, rows[i].want.keepalives);
 		CHECK_INT(got.user_timeout_ms, rows[i].want.user_timeout_ms);
 	}
@@ -662,8 +663,8 @@ TEST(conn, a_policy_leaves_nothing_of_the_one_before)
 	CHECK_INT(read_tcp_option(fd, TCP_USER_TIMEOUT), 9000);
 	conn_liveness_apply(fd, CONN_LIVENESS_OF_STREAMS);
 	CHECK_INT(read_tcp_option(fd, TCP_USER_TIMEOUT), 0);
-	CHECK_INT(read_tcp_option(fd, TCP_KEEPINTVL), 10);
-	CHECK_INT(read_tcp_option(fd, TCP_KEEPCNT), 3);
+	CHECK_INT(read_tcp_option(fd, TCP_KEEPINTVL), 2);
+	CHECK_INT(read_tcp_option(fd, TCP_KEEPCNT), 15);
 }
 
 /* A peer that takes nothing: what we sent stays unacknowledged in its window, the kernel gives up
