@@ -9,6 +9,8 @@ agent_network_libnetwork_a_SOURCES += \
 	edge/announce/election.h \
 	edge/announce/link_check.c \
 	edge/announce/link_check.h \
+	edge/announce/mtu_check.c \
+	edge/announce/mtu_check.h \
 	edge/dns/dns.h \
 	edge/dns/dns_cache.c \
 	edge/dns/dns_cache.h \

@@ -152,9 +152,16 @@ static void on_relayed(void *data, const struct ip *address)
 	election_receive_relayed(&a->election, address, loop_now_ms(a->loop));
 }
 
+static void on_echo(void *data, bool is_large)
+{
+	struct announcer *a = data;
+
+	mtu_check_add_echo(&a->election.mtu, is_large);
+}
+
 static void run_turn(struct announcer *a)
 {
-	const struct claims_reader reader = { on_claim, on_missing, on_relayed, a };
+	const struct claims_reader reader = { on_claim, on_missing, on_relayed, on_echo, a };
 	const uint64_t now_ms = loop_now_ms(a->loop);
 
 	if (has_lost_link(a)) {

@@ -12,15 +12,25 @@
 /* A datagram of this many claims fits an Ethernet frame. */
 #define DATAGRAM_CLAIMS 32
 #define DATAGRAM_BYTES  1500
+/* With the headers of protobuf, UDP and IP, a large echo fills an Ethernet frame. With a smaller MTU,
+ * its first fragment does. */
+#define LARGE_ECHO_BYTES(v6) (DATAGRAM_BYTES - 3 - 8 - ((v6) ? 40 : 20))
 
 /* Claims are sent to all nodes of the link: by broadcast, or to the multicast group of a node without IPv4. */
 static const struct claim_protocol {
-	int level, ttl, receive_ttl, received_ttl;
+	int level, ttl, unicast_ttl, receive_ttl, received_ttl;
 	struct ip any, all;
 } protocols[2] = {
-	{ IPPROTO_IP, IP_TTL, IP_RECVTTL, IP_TTL, { .len = 4 }, { 4, { 255, 255, 255, 255 } } },
+	{ IPPROTO_IP,
+	  IP_TTL,
+	  IP_TTL,
+	  IP_RECVTTL,
+	  IP_TTL,
+	  { .len = 4 },
+	  { 4, { 255, 255, 255, 255 } } },
 	{ IPPROTO_IPV6,
 	  IPV6_MULTICAST_HOPS,
+	  IPV6_UNICAST_HOPS,
 	  IPV6_RECVHOPLIMIT,
 	  IPV6_HOPLIMIT,
 	  { .len = 16 },
@@ -45,6 +55,7 @@ struct err *claims_open(const char *device, const struct ip *node, int *ret_fd)
 	    setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) != 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device)) != 0 ||
 	    setsockopt(fd, p->level, p->ttl, &ttl, sizeof(ttl)) != 0 ||
+	    setsockopt(fd, p->level, p->unicast_ttl, &ttl, sizeof(ttl)) != 0 ||
 	    setsockopt(fd, p->level, p->receive_ttl, &on, sizeof(on)) != 0 ||
 	    bind(fd, (const struct sockaddr *)&any, len) != 0)
 		return err_errno(errno, "cannot open UDP port %u", ANNOUNCE_PORT);
@@ -95,8 +106,8 @@ static bool read_address(ProtobufCBinaryData raw, struct ip *ret)
 	return ip_from_bytes(BYTES(raw.data, raw.len), ret);
 }
 
-static void answer_missing(const Tripod__V1__Claims *question, const struct claims_reader *reader,
-			   struct buf *out)
+static void answer_questions(const Tripod__V1__Claims *question, const struct claims_reader *reader,
+			     struct buf *out)
 {
 	Tripod__V1__Claims answer = TRIPOD__V1__CLAIMS__INIT;
 	ProtobufCBinaryData relayed[ELECTION_QUESTIONS_MAX];
@@ -107,7 +118,8 @@ static void answer_missing(const Tripod__V1__Claims *question, const struct clai
 		if (read_address(question->missing[i], &ip) &&
 		    reader->on_missing(reader->data, &ip))
 			relayed[answer.n_relayed++] = question->missing[i];
-	if (answer.n_relayed > 0)
+	answer.echo = question->echo_request;
+	if (answer.n_relayed > 0 || answer.echo.len > 0)
 		pack_message(&answer, out);
 }
 
@@ -124,7 +136,7 @@ void claims_parse(const struct ip *from, struct bytes datagram, const struct cla
 		struct election_claim claim = {
 			.term = c->term,
 			.released = c->released != 0,
-			.trouble = (enum trouble)min(c->trouble, (uint32_t)TROUBLE_ISOLATED),
+			.trouble = (enum trouble)min(c->trouble, (uint32_t)TROUBLE_DEAF),
 			.patience_ms = c->patience_ms,
 		};
 
@@ -134,7 +146,9 @@ void claims_parse(const struct ip *from, struct bytes datagram, const struct cla
 	for (size_t i = 0; i < message->n_relayed; i++)
 		if (read_address(message->relayed[i], &ip))
 			reader->on_relayed(reader->data, &ip);
-	answer_missing(message, reader, answer);
+	if (message->echo.len > 0)
+		reader->on_echo(reader->data, message->echo.len > 1);
+	answer_questions(message, reader, answer);
 	tripod__v1__claims__free_unpacked(message, NULL);
 }
 
@@ -194,8 +208,24 @@ static void send_questions(const struct claims_socket *s, const struct election_
 		send_datagram(s, &effects->asked.items[i], buf_bytes(&out));
 }
 
+static void request_echoes(const struct claims_socket *s, const struct ip_list *nodes, size_t len)
+{
+	static uint8_t zeros[DATAGRAM_BYTES];
+	Tripod__V1__Claims message = TRIPOD__V1__CLAIMS__INIT;
+	scoped_buf out = { 0 };
+
+	if (nodes->count == 0)
+		return;
+	message.echo_request = (ProtobufCBinaryData){ len, zeros };
+	pack_message(&message, &out);
+	for (size_t i = 0; i < nodes->count; i++)
+		send_datagram(s, &nodes->items[i], buf_bytes(&out));
+}
+
 void claims_send(const struct claims_socket *s, const struct election_effects *effects)
 {
+	request_echoes(s, &effects->echoes[false], 1);
+	request_echoes(s, &effects->echoes[true], LARGE_ECHO_BYTES(s->node.len == 16));
 	if (effects->missing.count > 0)
 		send_questions(s, effects);
 	for (size_t first = 0; first < effects->claim_count; first += DATAGRAM_CLAIMS) {

@@ -14,7 +14,7 @@ struct claims_socket {
 };
 /* The only function here that runs in the agent. */
 struct err *claims_open(const char *device, const struct ip *node, int *ret_fd) MUST_CHECK;
-/* Sends the claims and the questions about missing ones. What cannot be sent is dropped. */
+/* Sends the claims, the questions about missing ones, and requests for echoes. What cannot be sent is dropped. */
 void claims_send(const struct claims_socket *s, const struct election_effects *effects);
 
 struct claims_reader {
@@ -22,6 +22,7 @@ struct claims_reader {
 	/* Returns whether to vouch for the address. */
 	bool (*on_missing)(void *data, const struct ip *address);
 	void (*on_relayed)(void *data, const struct ip *address);
+	void (*on_echo)(void *data, bool is_large);
 	void *data;
 };
 /* Reads a datagram, and answers it, if it comes from another node of the link. False: there was none. */

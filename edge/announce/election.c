@@ -51,6 +51,7 @@ void election_deinit(struct election *e)
 void election_effects_clear(struct election_effects *out)
 {
 	out->announce.count = out->probed.count = out->asked.count = out->missing.count = 0;
+	out->echoes[0].count = out->echoes[1].count = 0;
 	out->claim_count = out->change_count = 0;
 }
 
@@ -60,6 +61,8 @@ void election_effects_deinit(struct election_effects *out)
 	free(out->probed.items);
 	free(out->asked.items);
 	free(out->missing.items);
+	free(out->echoes[0].items);
+	free(out->echoes[1].items);
 	free(out->claims);
 }
 
@@ -87,6 +90,17 @@ static void probe_neighbours(const struct election *e, enum link_question questi
 		add_machine(&out->probed, &e->link.neighbours.nodes[i]);
 }
 
+static void ask_for_echoes(const struct election *e, enum mtu_question question,
+			   struct election_effects *out)
+{
+	if (question == MTU_ASK_ONE)
+		add_machine(&out->echoes[true], &e->link.neighbours.nodes[0]);
+	for (size_t i = 0; i < LINK_NODES_MAX && question == MTU_ASK_ALL; i++) {
+		add_machine(&out->echoes[false], &e->link.neighbours.nodes[i]);
+		add_machine(&out->echoes[true], &e->link.neighbours.nodes[i]);
+	}
+}
+
 static bool is_held(const struct election_address *a)
 {
 	return a->state != ADDRESS_NOT_HELD;
@@ -111,7 +125,9 @@ static enum trouble judge_rules(const struct election_address *a, uint64_t now_m
 static enum trouble judge_self(const struct election *e, const struct election_address *a,
 			       uint64_t now_ms)
 {
-	return max(e->link.trouble, judge_rules(a, now_ms));
+	const enum trouble of_mtu = mtu_check_has_hole(&e->mtu) ? TROUBLE_MTU_HOLE : TROUBLE_NONE;
+
+	return max(max(e->link.trouble, of_mtu), judge_rules(a, now_ms));
 }
 
 static void add_claim(const struct election *e, const struct election_address *a, uint64_t now_ms,
@@ -266,6 +282,9 @@ void election_receive(struct election *e, const struct ip *from, const struct el
 	a->term = max(a->term, claim->term);
 	if (claim->released)
 		return;
+	if (claim->trouble != a->holder.trouble)
+		a->holder.is_deaf_alone = claim->trouble == TROUBLE_DEAF && a->holder.ip.len != 0 &&
+					  now_ms - a->holder.heard_ms < 2 * OVERDUE_MS;
 	a->holder.ip = *from;
 	a->holder.heard_ms = now_ms;
 	a->holder.trouble = claim->trouble;
@@ -405,7 +424,7 @@ static void replace_troubled(struct election *e, struct election_address *a, uin
 	}
 	h->outdone_ms = h->outdone_ms ?: now_ms;
 	/* Only a claim from after the wait shows that the trouble has lasted. */
-	if (h->heard_ms >= h->outdone_ms + OUTDONE_MS &&
+	if ((h->is_deaf_alone || h->heard_ms >= h->outdone_ms + OUTDONE_MS) &&
 	    is_due(h->heard_ms + choose_delay_ms(e, a), now_ms, out))
 		take_address(e, a, false, now_ms, out);
 }
@@ -418,7 +437,7 @@ static void step_address(struct election *e, struct election_address *a, uint64_
 			release_address(e, a, now_ms, out);
 		return;
 	}
-	if (a->state == ADDRESS_HELD_ALONE && e->link.trouble != TROUBLE_ISOLATED)
+	if (a->state == ADDRESS_HELD_ALONE && e->link.trouble < TROUBLE_ISOLATED)
 		take_address(e, a, false, now_ms, out);
 	else if (!is_held(a) && is_due(a->holder.doubt_ms, now_ms, out))
 		replace_missing(e, a, now_ms, out);
@@ -450,6 +469,7 @@ void election_step(struct election *e, uint64_t now_ms, struct election_effects 
 		out->next_ms = min(out->next_ms, e->round_ms);
 	probe_neighbours(e, link_check_step(&e->link, needs_link_check, now_ms, &out->next_ms),
 			 out);
+	ask_for_echoes(e, mtu_check_step(&e->mtu, needs_link_check, now_ms, &out->next_ms), out);
 	if (now_ms >= e->claim_ms) {
 		for (size_t i = 0; i < e->count; i++)
 			if (is_held(&e->addresses[i]))

@@ -15,6 +15,7 @@
 #define EDGE_ANNOUNCE_ELECTION_H
 
 #include "edge/announce/link_check.h"
+#include "edge/announce/mtu_check.h"
 
 #define ELECTION_CLAIM_MS 200
 /* A new address is free if no claim was heard for this time. */
@@ -40,6 +41,8 @@ struct election_holder {
 	uint64_t doubt_ms; /* From then on the claim is missing. */
 	uint32_t patience_ms;
 	enum trouble trouble;
+	/* Its claims went on while it became deaf, so the cause is no outage of the whole link. */
+	bool is_deaf_alone;
 	uint64_t outdone_ms; /* Since when this node has less trouble; 0 = it has not. */
 	/* Since doubt_ms: rounds of questions, those that a neighbour has answered, and whether the
 	 * holder's kernel has. */
@@ -67,6 +70,7 @@ struct election_address {
 struct election {
 	struct ip node; /* Address of this node. */
 	struct link_check link;
+	struct mtu_check mtu;
 	struct election_address *addresses; /* Sorted by ip. */
 	size_t count;
 	/* Private. */
@@ -93,10 +97,11 @@ struct election_effects {
 	struct ip_list announce;       /* Addresses, to the neighbours. */
 	struct election_claim *claims; /* To all other nodes. The first ones are changes. */
 	size_t claim_count, claim_cap, change_count;
-	struct ip_list probed;  /* Machines whose kernels are asked for their link address. */
-	struct ip_list asked;   /* Nodes that are asked about */
-	struct ip_list missing; /* these addresses. */
-	uint64_t next_ms;       /* When election_step must be called again. */
+	struct ip_list probed;    /* Machines whose kernels are asked for their link address. */
+	struct ip_list asked;     /* Nodes that are asked about */
+	struct ip_list missing;   /* these addresses. */
+	struct ip_list echoes[2]; /* Nodes that are asked for a small echo, and for a large one. */
+	uint64_t next_ms;         /* When election_step must be called again. */
 };
 void election_effects_clear(struct election_effects *out);
 void election_effects_deinit(struct election_effects *out);

@@ -54,6 +54,7 @@ bool link_check_add_answer(struct link_check *c, const struct ip *from, uint64_t
 	if (c->state == LINK_CHECKING && c->router_answers + count_best_node(c) == 0)
 		c->round_trip_ms = max((uint32_t)(now_ms - c->asked_ms), c->round_trip_ms * 7 / 8);
 	(*answers)++;
+	c->trouble = min(c->trouble, (enum trouble)TROUBLE_ISOLATED);
 	return true;
 }
 
@@ -75,6 +76,8 @@ static enum trouble judge_answers(const struct link_check *c)
 	if (!link_check_has_neighbours(c) ||
 	    suffices_for(c, has_router(c) ? c->router_answers : of_nodes, TROUBLE_NONE))
 		return TROUBLE_NONE;
+	if (c->router_answers + of_nodes == 0)
+		return TROUBLE_DEAF;
 	return has_router(c) && suffices_for(c, of_nodes, TROUBLE_NO_ROUTER) ? TROUBLE_NO_ROUTER
 									     : TROUBLE_ISOLATED;
 }
@@ -104,8 +107,10 @@ static enum link_question begin_check(struct link_check *c, uint64_t now_ms)
 
 static enum link_question continue_survey(struct link_check *c, uint64_t now_ms)
 {
-	c->asked++;
-	c->due_ms = now_ms + (c->asked < SURVEY_QUESTIONS ? SURVEY_PAUSE_MS : ANSWER_MS);
+	const bool awaits_answers =
+		++c->asked == SURVEY_QUESTIONS && judge_answers(c) != TROUBLE_DEAF;
+
+	c->due_ms = now_ms + (awaits_answers ? ANSWER_MS : SURVEY_PAUSE_MS);
 	return LINK_ASK_ALL;
 }
 

@@ -21,13 +21,15 @@ enum trouble {
 	TROUBLE_NONE,
 	TROUBLE_OUTDATED,  /* It has had the rank ELECTION_LAST_RESORT for a while. */
 	TROUBLE_NO_ROUTER, /* Other nodes answer, but the router does not. */
-	TROUBLE_ISOLATED,  /* No neighbour answers, or too many answers are lost. */
+	TROUBLE_MTU_HOLE,  /* See mtu_check.h. */
+	TROUBLE_ISOLATED,  /* Too many answers are lost. */
+	TROUBLE_DEAF,      /* No neighbour answers at all. */
 };
 
 /* Zeroed at first. */
 struct link_check {
 	struct link_neighbours neighbours;
-	enum trouble trouble; /* Never TROUBLE_OUTDATED. */
+	enum trouble trouble; /* Never TROUBLE_OUTDATED or TROUBLE_MTU_HOLE. */
 	/* Private. */
 	enum { LINK_UNUSED, LINK_RESTING, LINK_CHECKING, LINK_SURVEYING } state;
 	uint64_t due_ms, asked_ms;

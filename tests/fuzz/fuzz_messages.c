@@ -284,6 +284,11 @@ static void on_relayed(void *election, const struct ip *address)
 	election_receive_relayed(election, address, minute_ms);
 }
 
+static void on_echo(void *election, bool is_large)
+{
+	mtu_check_add_echo(&((struct election *)election)->mtu, is_large);
+}
+
 /* Whatever a neighbour has said, its address is taken over when it falls silent. */
 static void read_claims(struct arena *a, struct bytes in)
 {
@@ -291,7 +296,7 @@ static void read_claims(struct arena *a, struct bytes in)
 	const struct election_address address = { { 4, { 192, 0, 2, 3 } }, ELECTION_PREFERRED };
 	struct election_effects out = { 0 };
 	struct election e;
-	const struct claims_reader reader = { on_claim, on_missing, on_relayed, &e };
+	const struct claims_reader reader = { on_claim, on_missing, on_relayed, on_echo, &e };
 	scoped_buf answer = { 0 };
 
 	election_init(&e, &node);

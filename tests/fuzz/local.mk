@@ -249,7 +249,7 @@ $(tests_fuzz_fuzz_clients_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_messages_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_messages_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_messages.c \
-	edge/announce/claims.c edge/announce/election.c edge/announce/link_check.c \
+	edge/announce/claims.c edge/announce/election.c edge/announce/link_check.c edge/announce/mtu_check.c \
 	agent/server/remote_status.c api/client/rest_answer.c ctrl/cloud/machine_list.c \
 	master/rollout/formats.c master/rollout/gate.c master/rollout/orders.c master/rollout/plan.c \
 	master/rollout/reboot.c master/rollout/restart.c master/rollout/step.c master/rollout/upgrade.c \

@@ -16,9 +16,10 @@
 #define GOAL_MS   450
 
 struct frame {
-	enum { CLAIM, PROBE, ANSWER, MISSING, RELAYED } type;
+	enum { CLAIM, PROBE, ANSWER, MISSING, RELAYED, ECHO_REQUEST, ECHO } type;
 	size_t from, to;
 	struct election_claim claim;
+	bool is_large;
 };
 
 struct frames {
@@ -30,7 +31,7 @@ struct machine {
 	struct election election;
 	struct election_effects effects;
 	struct frames unread;
-	bool is_deaf, is_mute;
+	bool is_deaf, is_mute, has_mtu_hole;
 	bool is_cut_from[MACHINES];
 	unsigned loss_percent, delay_ms; /* Of its link, in each direction. */
 	uint64_t paused_until_ms;        /* Its process. The kernel runs. */
@@ -136,6 +137,8 @@ static void queue_frame(struct link *l, struct frame f)
 
 static void send_frame(struct link *l, struct frame f)
 {
+	if (f.is_large && (l->machines[f.from].has_mtu_hole || l->machines[f.to].has_mtu_hole))
+		return;
 	if (leaves(l, f.from) && arrives(l, f.from, f.to))
 		queue_frame(l, f);
 }
@@ -163,6 +166,15 @@ static void send_effects(struct link *l, size_t from)
 	}
 	for (size_t i = 0; i < out->probed.count; i++)
 		send_frame(l, (struct frame){ PROBE, from, out->probed.items[i].bytes[3] - 1u });
+	for (int large = 0; large < 2; large++) {
+		const struct ip_list *nodes = &out->echoes[large];
+
+		for (size_t i = 0; i < nodes->count; i++)
+			send_frame(l, (struct frame){ ECHO_REQUEST, from,
+						      nodes->items[i].bytes[3] - 1u,
+						      .is_large = large });
+		l->probes += (unsigned)nodes->count;
+	}
 	for (size_t i = 0; i < out->announce.count; i++)
 		m->announcements[out->announce.items[i].bytes[3]]++;
 	l->changes += (unsigned)out->change_count;
@@ -179,6 +191,10 @@ static void read_frame(struct link *l, const struct frame *f)
 		election_receive(e, &from, &f->claim, l->now_ms);
 	else if (f->type == ANSWER)
 		election_add_answer(e, &from, l->now_ms);
+	else if (f->type == ECHO_REQUEST)
+		send_frame(l, (struct frame){ ECHO, f->to, f->from, .is_large = f->is_large });
+	else if (f->type == ECHO)
+		mtu_check_add_echo(&e->mtu, f->is_large);
 	else if (f->type == RELAYED)
 		election_receive_relayed(e, &f->claim.ip, l->now_ms);
 	else if (election_vouches_for(e, &f->claim.ip, l->now_ms))
@@ -284,13 +300,13 @@ TEST(election, each_address_has_one_holder_and_nodes_share_them)
 	link_free(l);
 }
 
-TEST(election, a_healthy_holder_asks_once_a_second)
+TEST(election, a_healthy_holder_asks_twice_a_second)
 {
 	struct link *l = link_new(true);
 
 	settle_link(l);
 	run_link(l, 60000);
-	CHECK(l->probes <= 60 * NODES);
+	CHECK(l->probes <= 2 * 60 * NODES);
 	CHECK_INT(l->changes, 0);
 	link_free(l);
 }
@@ -335,7 +351,7 @@ TEST(election, the_last_node_takes_all_addresses)
 	}
 }
 
-enum fault { DEAF, MUTE, LOSSY, SLOW, WITHOUT_ROUTER, WITHOUT_MASTER, FAULTS };
+enum fault { DEAF, MUTE, LOSSY, SLOW, MTU_HOLE, WITHOUT_ROUTER, WITHOUT_MASTER, FAULTS };
 
 /* Runs the link meanwhile. */
 static void suffer(struct link *l, size_t node, enum fault fault, unsigned seconds)
@@ -345,6 +361,7 @@ static void suffer(struct link *l, size_t node, enum fault fault, unsigned secon
 
 	m->is_deaf = fault == DEAF;
 	m->is_mute = fault == MUTE;
+	m->has_mtu_hole = fault == MTU_HOLE;
 	m->loss_percent = fault == LOSSY ? 30 : 0;
 	m->is_cut_from[ROUTER] = fault == WITHOUT_ROUTER;
 	set_rank(l, node, fault == WITHOUT_MASTER ? ELECTION_LAST_RESORT : ELECTION_PREFERRED);
@@ -358,12 +375,17 @@ static void suffer(struct link *l, size_t node, enum fault fault, unsigned secon
 
 TEST(election, a_sick_holder_loses_its_address_for_good)
 {
+	static const unsigned seconds[FAULTS] = {
+		[DEAF] = 3,      [MUTE] = 1,           [LOSSY] = 30,         [SLOW] = 3,
+		[MTU_HOLE] = 10, [WITHOUT_ROUTER] = 9, [WITHOUT_MASTER] = 16
+	};
+
 	for (enum fault fault = 0; fault < FAULTS; fault++) {
 		struct link *l = link_new(true);
 		const size_t sick = settle_link(l);
 		size_t successor;
 
-		suffer(l, sick, fault, fault == LOSSY ? 60 : fault == WITHOUT_MASTER ? 16 : 9);
+		suffer(l, sick, fault, seconds[fault]);
 		successor = find_holder(l);
 		printf("fault %d\n", fault);
 		CHECK(successor != sick && successor < NODES);
@@ -414,6 +436,12 @@ TEST(election, trouble_that_all_share_moves_nothing)
 	set_power(&l->machines[ROUTER], true);
 	run_link(l, 30000);
 	CHECK_INT(l->changes, 0);
+	for (int phase = 0; phase < 2; phase++) {
+		for (size_t i = 0; i < NODES; i++)
+			l->machines[i].has_mtu_hole = phase == 0;
+		run_link(l, 30000);
+		CHECK_INT(l->changes, 0);
+	}
 	for (size_t i = 0; i < NODES; i++)
 		set_rank(l, i, ELECTION_LAST_RESORT);
 	run_link(l, 30000);
@@ -425,6 +453,24 @@ TEST(election, trouble_that_all_share_moves_nothing)
 		CHECK_INT(l->changes, 0);
 	}
 	link_free(l);
+}
+
+TEST(election, the_holder_stays_after_an_outage_of_the_whole_link)
+{
+	for (unsigned outage_ms = 100; outage_ms < 5000; outage_ms += 70) {
+		struct link *l = link_new(true);
+		const size_t holder = settle_link(l);
+
+		for (int is_on = 0; is_on < 2; is_on++) {
+			for (size_t i = 0; i < MACHINES; i++)
+				set_power(&l->machines[i], is_on);
+			run_link(l, is_on ? 10000 : outage_ms);
+		}
+		printf("outage of %u ms\n", outage_ms);
+		check_one_holder(l);
+		CHECK_INT(find_holder(l), holder);
+		link_free(l);
+	}
 }
 
 /* Each combination of loss, delay and pauses of the processes, at one node or at all. */
