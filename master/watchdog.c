@@ -271,13 +271,11 @@ static uint32_t find_median_lateness(void)
 
 static void measure_cpu(uint64_t now_us)
 {
-	struct timespec used;
 	uint64_t cpu_us;
 
-	if (now_us - w.cpu_read_us < CPU_PERIOD_US ||
-	    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) != 0)
+	if (now_us - w.cpu_read_us < CPU_PERIOD_US)
 		return;
-	cpu_us = (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+	cpu_us = system_process_cpu_us();
 	w.is_busy = 2 * (cpu_us - w.cpu_us) >= now_us - w.cpu_read_us;
 	w.cpu_us = cpu_us;
 	w.cpu_read_us = now_us;

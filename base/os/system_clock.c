@@ -66,3 +66,8 @@ uint64_t system_thread_cpu_us(pthread_t thread)
 	return pthread_getcpuclockid(thread, &clock) == 0 ? (uint64_t)read_ns(clock) / NS_PER_US
 							  : 0;
 }
+
+uint64_t system_process_cpu_us(void)
+{
+	return (uint64_t)read_ns(CLOCK_PROCESS_CPUTIME_ID) / NS_PER_US;
+}

@@ -28,5 +28,6 @@ int64_t system_wall_s(void);
 
 /* The processor time that a thread of this process has used; 0 if that cannot be read. */
 uint64_t system_thread_cpu_us(pthread_t thread);
+uint64_t system_process_cpu_us(void); /* Of all its threads. */
 
 #endif
