@@ -10,7 +10,7 @@
  * Of the packets to a machine's own address only those of Services and HAProxy are reported, and answers
  * only while one is `expected`. So the heartbeats of agents and masters wake nobody.
  *
- * No rule drops a packet of the cluster. The table does no harm when the agent has ended.
+ * No rule drops the traffic of pods, so the table does no harm when the agent has ended.
  */
 #include "agent/network/reach/reach_rules.h"
 
@@ -145,6 +145,30 @@ static void write_arriving(const struct table *t)
 	buf_add_str(t->out, "}\n");
 }
 
+/*
+ * When ARP or neighbour discovery fails, this kernel reports an unreachable host, which would end a
+ * connection before its next SYN goes elsewhere. The report passes only for a connection that went to
+ * a silent peer for lack of other endpoints.
+ */
+static void write_errors(const struct table *t)
+{
+	scoped_arena a = { 0 };
+
+	buf_printf(t->out,
+		   "chain unreachable {\nct status dying drop\nct reply %s saddr @silent accept\n",
+		   t->ip);
+	for (unsigned bits = 0; bits <= count_address_bits(t); bits++)
+		if (t->has_length[bits])
+			buf_printf(t->out, "ct reply %s @peers_%u drop\n",
+				   format_key(t, &a, "saddr", bits), bits);
+	buf_add_str(t->out, "}\n");
+	begin_chain(t, "own_errors", "output", -150);
+	buf_printf(t->out, "%s ct status dnat goto unreachable\n}\n",
+		   t->ip_len == 4
+			   ? "icmp type destination-unreachable icmp code host-unreachable"
+			   : "icmpv6 type destination-unreachable icmpv6 code addr-unreachable");
+}
+
 /* Answers the probes of other nodes before a firewall of this machine can drop them. */
 static void write_answers(const struct table *t, const struct ip *gateway)
 {
@@ -183,6 +207,7 @@ void reach_rules_write(const struct peer_list *peers, bool v6, unsigned proxy_us
 	}
 	write_leaving(&t, proxy_user);
 	write_arriving(&t);
+	write_errors(&t);
 	write_answers(&t, &peers->own_gateways[v6]);
 	begin_chain(&t, "own_segments", "output", -300);
 	buf_printf(out, "meta priority %x:%x notrack\n}\n}\n", SEGMENT_PRIORITY >> 16,
