@@ -311,7 +311,8 @@ static void *watchdog_run(void *data)
 		progress_set_stalled(check.late);
 		if (w.config.vip != NULL)
 			vip_suspend(w.config.vip, check.store_hangs);
-		report_vitals(now, late_ms, check.store_hangs);
+		if (w.config.fitness != NULL)
+			report_vitals(now, late_ms, check.store_hangs);
 		if (check.hand_over && !check.store_hangs)
 			transfer_leadership();
 		pause_ms = check.faster ? CHECK_FAST_MS : CHECK_MS;

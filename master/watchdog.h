@@ -17,8 +17,9 @@ struct watchdog_config {
 	uint64_t limit_ms;   /* Time after which the process is ended. */
 	struct store *store; /* Open until watchdog_stop. */
 	struct loop *store_loop;
-	struct fitness_table *fitness; /* Gets the vitals of the process, until watchdog_closing. */
-	struct vip *vip;               /* NULL: none. */
+	struct fitness_table
+		*fitness; /* Gets the vitals, until watchdog_closing. NULL: a witness. */
+	struct vip *vip;  /* NULL: none. */
 };
 /* One for each process, after crash_handler_open. Its thread blocks all signals. */
 void watchdog_start(const struct watchdog_config *config);
