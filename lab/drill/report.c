@@ -99,7 +99,9 @@ static void add_rows(struct listing *l, const struct drill_row *r)
 	struct arena *a = l->a;
 
 	LISTING_ROW(l, r->fault, drill_row_machines(a, r),
-		    has_api ? format_seconds(a, r->writes.gap_ms) : "no API",
+		    r->is_calm ? "-"
+		    : has_api  ? format_seconds(a, r->writes.gap_ms)
+			       : "no API",
 		    format_failures(a, &r->requests[ENTRY_NODE_PORT]),
 		    format_seconds(a, r->requests[ENTRY_NODE_PORT].slowest_ms),
 		    r->wholeness == DRILL_WHOLE ? format_seconds(a, r->whole_ms)
@@ -116,7 +118,7 @@ static void add_rows(struct listing *l, const struct drill_row *r)
 	add_waits(l, r);
 	if (!r->is_serving)
 		LISTING_ROW(l, "", "at the end", "", "requests still fail");
-	if (r->replaced > 0 && strcmp(r->fault, "calm") == 0)
+	if (r->replaced > 0 && r->is_calm)
 		LISTING_ROW(l, "", "pods", "", arena_printf(a, "%zu replaced", r->replaced));
 	if (r->lease == DRILL_LEASE_LOST || r->lease == DRILL_LEASE_UNDECIDED)
 		LISTING_ROW(l, "", "Lease of a pod", "", lease_results[r->lease]);
@@ -185,7 +187,8 @@ void drill_report_json(const struct drill_row *rows, size_t count, struct buf *o
 		if (r->towards != NULL)
 			value_set_str(&a, v, "towards", r->towards);
 		value_set(&a, v, "leader", value_bool(r->of_leader));
-		value_set(&a, v, "apiPauseMs", value_int((int64_t)r->writes.gap_ms));
+		value_set(&a, v, "apiPauseMs",
+			  r->is_calm ? value_null() : value_int((int64_t)r->writes.gap_ms));
 		set_requests(&a, v, &r->requests[ENTRY_NODE_PORT]);
 		for (enum entry i = ENTRY_INGRESS; i < ENTRY_COUNT; i++)
 			if (r->has_client[i])

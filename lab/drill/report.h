@@ -17,6 +17,7 @@ struct drill_row {
 	const char *towards;  /* The peers of a partial partition; NULL = all. */
 	const char *workload; /* The kind of the one that had to be whole. */
 	bool of_leader;
+	bool is_calm;   /* There was no fault, and too few writes to measure a pause. */
 	bool is_silent; /* The machines did not answer at all, so their connections must be reset. */
 	struct sample_figures writes, requests[ENTRY_COUNT];
 	bool has_client[ENTRY_COUNT];

@@ -333,6 +333,7 @@ static struct drill_row begin_row(struct drill *d)
 		.towards = peers == NULL ? NULL : arena_strndup(a, peers, strlen(peers) - 1),
 		.workload = s->workload->kind,
 		.of_leader = s->step->of_leader,
+		.is_calm = s->step->kind == STEP_CALM,
 		.is_silent = step_silences(s->step),
 		.wholeness = s->step->kind == STEP_MAJORITY ? DRILL_NO_MAJORITY : DRILL_NOT_WHOLE,
 		.lease = s->step->of_leader ? DRILL_LEASE_UNDECIDED : DRILL_LEASE_NONE,
