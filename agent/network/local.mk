@@ -136,6 +136,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/reach/segment_socket.h \
 	agent/network/reach/segments.c \
 	agent/network/reach/segments.h \
+	agent/network/reach/soundness.c \
+	agent/network/reach/soundness.h \
 	agent/network/setup.c \
 	agent/network/setup.h \
 	agent/network/sysctl.c \
@@ -179,7 +181,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent_network/dns_cache.c \
 	tests/unit/agent_network/dns_forward.c \
 	tests/unit/agent/balancer_addresses.c \
-	tests/unit/agent/election.c \
+	tests/unit/agent_network/election.c \
 	tests/unit/agent/firewall_listing.c \
 	tests/unit/agent/nft.c \
 	tests/unit/agent_network/nft_child.c \
@@ -191,6 +193,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/proxy_world.c \
 	tests/unit/agent/proxy_world.h \
 	tests/unit/agent_network/reachability.c \
+	tests/unit/agent_network/soundness.c \
 	tests/unit/agent/resolv_conf.c \
 	tests/unit/agent/setup.c \
 	tests/unit/agent/source_prefixes.c \

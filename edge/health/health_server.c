@@ -15,6 +15,7 @@
 #include "edge/link/metrics.h"
 #include "net/conn/handover.h"
 #include "net/http/http.h"
+#include "net/http/http_trials.h"
 
 #define CONNECTIONS_MAX 64 /* Of one port. */
 #define QUESTIONS_MAX   1024
@@ -116,11 +117,17 @@ static void on_done(struct http_exchange *x, const struct err *e)
 static void on_request(void *data, struct http_exchange *x)
 {
 	static const struct http_ops ops = { .on_done = on_done };
+	static const uint8_t padding[HTTP_TRIAL_BYTES];
 	const struct port *port = data;
 	struct health_server *s = port->owner;
 	struct edge_message m = { .type = EDGE_HEALTH_QUESTION };
 	struct request *r;
 
+	/* Other nodes judge the machine by it, so it must not wait for the agent. */
+	if (bytes_eq_str(x->path, HTTP_TRIAL_PATH)) {
+		http_reply(x, 200, "application/octet-stream", BYTES(padding, sizeof(padding)));
+		return;
+	}
 	if (s->agent == NULL) {
 		write_fallback(s, x, port->number);
 		return;

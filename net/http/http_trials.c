@@ -6,7 +6,7 @@
 #include "net/http/http_client.h"
 #include "net/loop/loop_uv.h"
 
-#define RUNNING_MAX 32
+#define RUNNING_MAX 128
 
 struct trial {
 	struct http_request request;
@@ -54,14 +54,15 @@ static void on_done(struct http_request *r, const struct err *e)
 {
 	scoped_free struct trial *trial = container_of(r, struct trial, request);
 	struct http_trials *t = trial->owner;
-	const uint32_t ms = (uint32_t)((loop_now_us(t->loop) - trial->began_us) / 1000);
+	uint32_t ms = (uint32_t)((loop_now_us(t->loop) - trial->began_us) / 1000);
 
+	if (e != NULL || r->status == 503)
+		ms = r->opened ? HTTP_TRIAL_FAILED : HTTP_TRIAL_UNOPENED;
 	loop_timer_stop(&trial->deadline);
 	list_remove(&trial->link);
 	t->count--;
 	if (!t->closing.has_begun)
-		t->on_result(t->data, trial->name,
-			     e != NULL || r->status == 503 ? HTTP_TRIAL_FAILED : ms);
+		t->on_result(t->data, trial->name, ms);
 	check_closed(t);
 }
 
@@ -70,14 +71,15 @@ static void on_deadline(struct loop_timer *timer)
 	http_request_cancel(&container_of(timer, struct trial, deadline)->request);
 }
 
-static struct err *start_request(struct http_trials *t, const char *address, struct http_request *r)
+static struct err *start_request(struct http_trials *t, struct tls *tls, const char *address,
+				 struct http_request *r)
 {
 	static const struct http_request_ops ops = { .on_header = on_header, .on_done = on_done };
 	char padding[HTTP_TRIAL_BYTES];
 	const struct http_header header = { BYTES_STR("padding"), BYTES(padding, sizeof(padding)) };
 
 	memset(padding, '.', sizeof(padding));
-	*r = (struct http_request){ .tls = t->tls,
+	*r = (struct http_request){ .tls = tls,
 				    .method = "GET",
 				    .path = HTTP_TRIAL_PATH,
 				    .headers = &header,
@@ -87,19 +89,17 @@ static struct err *start_request(struct http_trials *t, const char *address, str
 	return http_request_start(t->loop, r);
 }
 
-struct err *http_trials_send(struct http_trials *t, const char *name, const char *url)
+static struct err *start_trial(struct http_trials *t, const char *name, struct tls *tls,
+			       const char *address, uint64_t timeout_ms)
 {
-	const char *address = address_of_url(url);
 	struct trial *trial;
 	struct err *e;
 
-	if (address == NULL || bytes_has_prefix(BYTES_STR(address), BYTES_STR("unix:")))
-		return err_new(ERR_INVALID, "'%s' is no URL of HTTPS", url);
 	if (t->count == RUNNING_MAX)
 		return err_new(ERR_TOO_MANY_REQUESTS, "%d trials are running", RUNNING_MAX);
 	trial = mem_zalloc(sizeof(*trial) + strlen(name) + 1);
 	trial->began_us = loop_now_us(t->loop);
-	e = start_request(t, address, &trial->request);
+	e = start_request(t, tls, address, &trial->request);
 	if (e != NULL) {
 		free(trial);
 		return e;
@@ -109,8 +109,23 @@ struct err *http_trials_send(struct http_trials *t, const char *name, const char
 	list_push_back(&t->running, &trial->link);
 	t->count++;
 	loop_timer_init(&trial->deadline, t->loop, on_deadline);
-	loop_timer_start(&trial->deadline, HTTP_TRIAL_MS);
+	loop_timer_start(&trial->deadline, timeout_ms);
 	return NULL;
+}
+
+struct err *http_trials_send(struct http_trials *t, const char *name, const char *url)
+{
+	const char *address = address_of_url(url);
+
+	if (address == NULL || bytes_has_prefix(BYTES_STR(address), BYTES_STR("unix:")))
+		return err_new(ERR_INVALID, "'%s' is no URL of HTTPS", url);
+	return start_trial(t, name, t->tls, address, HTTP_TRIAL_MS);
+}
+
+struct err *http_trials_send_plain(struct http_trials *t, const char *name, const char *address,
+				   uint64_t timeout_ms)
+{
+	return start_trial(t, name, NULL, address, timeout_ms);
 }
 
 struct err *http_trials_open(struct loop *loop,

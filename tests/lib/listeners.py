@@ -33,6 +33,7 @@ EXPECTED = [
     (r"unix @tripod-logins-\w+", "tripod-logins", None),
     (r"(tcp|udp) \d+|unix @tripod-logins-.*", "haproxy", "HAProxy changes to a user of its own, without a filter"),
     (r"tcp 179|udp \d+", "bird", "BIRD runs as root, and only while a BGP peer is configured"),
+    (r"packet 88b5|raw (1|58)", "tripod", "the agent compares a few bytes of its tests of routes"),
     (r"udp 847[24]|tcp 10[678]\d\d", "kernel", "VXLAN, WireGuard and copies of volumes"),
 ]
 

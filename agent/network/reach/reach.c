@@ -5,6 +5,8 @@
  *   nftables -> packet_log -> reachability <-> probes, imitations
  *   node rows -> peers ----->      |
  *                                  +-> avoided endpoints, resets
+ *               packet_log -> soundness <-> trials
+ *                                  '-> avoided endpoints
  *
  * Without the kernel's reports only the masters' suspicion begins probes, and nothing is reset.
  */
@@ -14,22 +16,27 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/network/proxy/health_ports.h"
 #include "agent/network/reach/packet_log.h"
 #include "agent/network/reach/reach_rules.h"
 #include "agent/network/reach/reach_table.h"
 #include "agent/network/reach/reachability.h"
 #include "agent/network/reach/resets.h"
 #include "agent/network/reach/segment_socket.h"
+#include "agent/network/reach/soundness.h"
 #include "base/address.h"
 #include "base/closing.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "net/conn/tcp_probe.h"
+#include "net/http/http_trials.h"
 #include "net/loop/loop_process.h"
 
 METRIC_GAUGE(peers_avoided, "tripod_proxy_peers_avoided",
 	     "Pod networks and machine addresses that this node does not reach");
 METRIC_GAUGE(peers_lost, "tripod_proxy_peers_lost", "Avoided peers whose connections were reset");
+METRIC_GAUGE(peers_sick, "tripod_proxy_peers_sick",
+	     "Pod networks that answer, but fail most trials");
 METRIC_COUNTER(avoidances, "tripod_proxy_avoidances_total", "Times that a peer became avoided");
 METRIC_COUNTER(probes_sent, "tripod_proxy_probes_total", "Probes of peers");
 
@@ -44,6 +51,8 @@ struct watched {
 	enum reach_state shown; /* The state after the last event. */
 	struct segment sample;  /* The last TCP segment that was sent to it; ports of 0 = none. */
 	struct loop_timer timer;
+	struct soundness soundness; /* Of pod networks only. */
+	struct loop_timer trial_timer;
 };
 
 struct reach {
@@ -52,8 +61,9 @@ struct reach {
 	size_t count;
 	struct reach_table *table;
 	struct resets *resets;
-	struct tcp_probes *probes; /* NULL until it could be opened. */
-	int log_fd;                /* -1 likewise. */
+	struct tcp_probes *probes;  /* NULL until it could be opened. */
+	struct http_trials *trials; /* Likewise. */
+	int log_fd;                 /* -1 likewise. */
 	struct loop_fd_watch log_watch;
 	bool has_new_loss;
 	struct loop_later later;
@@ -78,6 +88,12 @@ static struct watched *find_peer(const struct reach *r, const struct ip *address
 
 /* ---- consequences ---- */
 
+static void merge_ranges(struct buf *ranges)
+{
+	ranges->len = sizeof(struct cidr) *
+		      cidr_merge((struct cidr *)ranges->data, ranges->len / sizeof(struct cidr));
+}
+
 /* Appends the ranges of the peers in this state or a later one, sorted. Returns the number of peers. */
 static size_t list_ranges(const struct reach *r, enum reach_state least, struct buf *out)
 {
@@ -96,27 +112,49 @@ static size_t list_ranges(const struct reach *r, enum reach_state least, struct 
 	}
 	peers_add_endpoints(r->config.services, &nodes, out);
 	map_deinit(&nodes);
-	out->len = sizeof(struct cidr) *
-		   cidr_merge((struct cidr *)out->data, out->len / sizeof(struct cidr));
+	merge_ranges(out);
 	return count;
+}
+
+/* Returns the number of sick peers, also if they are too many to be appended. */
+static size_t list_sick_ranges(const struct reach *r, struct buf *out)
+{
+	const size_t len = out->len;
+	size_t sick = 0, networks = 0;
+
+	for (size_t i = 0; i < r->count; i++) {
+		const struct watched *w = r->peers[i];
+
+		networks += !w->peer.is_machine;
+		if (!soundness_is_sick(&w->soundness))
+			continue;
+		sick++;
+		buf_add(out, &w->peer.range, sizeof(w->peer.range));
+	}
+	if (soundness_too_many_sick(sick, networks))
+		out->len = len;
+	merge_ranges(out);
+	return sick;
 }
 
 static void on_states_changed(struct loop_later *later)
 {
 	struct reach *r = container_of(later, struct reach, later);
 	struct services *services = r->config.services;
-	scoped_buf silent = { 0 };
+	scoped_buf avoided = { 0 };
 	scoped_buf lost = { 0 };
 
-	metric_set(&peers_avoided, (int64_t)list_ranges(r, REACH_AVOIDED, &silent));
+	metric_set(&peers_avoided, (int64_t)list_ranges(r, REACH_AVOIDED, &avoided));
 	metric_set(&peers_lost, (int64_t)list_ranges(r, REACH_LOST, &lost));
-	if (!bytes_eq(buf_bytes(&silent),
+	reach_table_set_silent(r->table, (const struct cidr *)avoided.data,
+			       avoided.len / sizeof(struct cidr));
+	metric_set(&peers_sick, (int64_t)list_sick_ranges(r, &avoided));
+	if (!bytes_eq(buf_bytes(&avoided),
 		      BYTES(services->avoided, services->avoided_count * sizeof(struct cidr)))) {
-		services_set_avoided(services, (const struct cidr *)silent.data,
-				     silent.len / sizeof(struct cidr));
+		services_set_avoided(services, (const struct cidr *)avoided.data,
+				     avoided.len / sizeof(struct cidr));
 		r->config.on_change(r->config.data);
 	}
-	reach_table_set_silent(r->table, services->avoided, services->avoided_count);
 	if (r->has_new_loss)
 		resets_start(r->resets, (const struct cidr *)lost.data,
 			     lost.len / sizeof(struct cidr));
@@ -136,17 +174,22 @@ static bool is_doomed(void *data, const struct tracked_connection *c)
 		peers_is_pod_port(r->config.services, &c->server, c->ends.to_port));
 }
 
-static void log_change(const struct watched *w)
+static void log_peer(const struct watched *w, const char *message)
 {
-	const char *message = "a peer is used again";
 	char range[CIDR_TEXT_MAX];
 
-	if (w->decision.state == REACH_AVOIDED)
-		message = "a peer does not answer; its endpoints are avoided";
-	else if (w->decision.state == REACH_LOST)
-		message = "a peer is lost; its connections are reset";
 	log_info(message, LOG_STR("node", w->name),
 		 LOG_STR("addresses", cidr_text_short(&w->peer.range, range)));
+}
+
+static void log_change(const struct watched *w)
+{
+	if (w->decision.state == REACH_AVOIDED)
+		log_peer(w, "a peer does not answer; its endpoints are avoided");
+	else if (w->decision.state == REACH_LOST)
+		log_peer(w, "a peer is lost; its connections are reset");
+	else
+		log_peer(w, "a peer is used again");
 }
 
 /* Follows each event of the decision. */
@@ -169,7 +212,59 @@ static void apply_decision(struct watched *w)
 	loop_later(r->config.loop, &r->later, on_states_changed);
 }
 
-/* ---- evidence ---- */
+/* ---- trials ---- */
+
+static void on_trial_result(void *data, const char *name, uint32_t ms)
+{
+	struct ip address;
+	struct watched *w = ip_parse(BYTES_STR(name), &address) ? find_peer(data, &address) : NULL;
+
+	if (w != NULL)
+		soundness_note_outcome(&w->soundness, ms == HTTP_TRIAL_UNOPENED ? TRIAL_UNOPENED
+						      : ms == HTTP_TRIAL_FAILED ? TRIAL_STALLED
+										: TRIAL_IN_TIME);
+}
+
+static struct err *send_trial(struct reach *r, const struct peer *peer, uint64_t timeout_ms)
+{
+	scoped_arena a = { 0 };
+	const char *host = arena_ip_text(&a, &peer->probe);
+
+	if (r->trials == NULL)
+		TRY(http_trials_open(r->config.loop, on_trial_result, r, &r->trials));
+	return http_trials_send_plain(r->trials, host, arena_address(&a, host, HEALTH_PROXY_PORT),
+				      timeout_ms);
+}
+
+static void schedule_trial(struct watched *w, uint64_t now_ms)
+{
+	const uint64_t due_ms = w->soundness.due_ms;
+
+	if (due_ms != 0)
+		loop_timer_start(&w->trial_timer, due_ms - min(due_ms, now_ms));
+}
+
+static void on_trial_due(struct loop_timer *timer)
+{
+	struct watched *w = container_of(timer, struct watched, trial_timer);
+	struct reach *r = w->reach;
+	const struct soundness_view view = { loop_now_ms(r->config.loop),
+					     reachability_round_trip_ms(&w->decision), r->count };
+	const bool was_sick = soundness_is_sick(&w->soundness);
+	const uint64_t timeout_ms = soundness_tick(&w->soundness, &view);
+	scoped_err struct err *e = timeout_ms == 0 ? NULL : send_trial(r, &w->peer, timeout_ms);
+
+	if (e != NULL)
+		soundness_note_unsent(&w->soundness, &view);
+	schedule_trial(w, view.now_ms);
+	if (soundness_is_sick(&w->soundness) == was_sick)
+		return;
+	log_peer(w, was_sick ? "a peer has recovered"
+			     : "a peer loses packets or is very slow; its endpoints are avoided");
+	loop_later(r->config.loop, &r->later, on_states_changed);
+}
+
+/* ---- probes and the kernel's reports ---- */
 
 static void on_packet(void *data, struct bytes prefix, const struct segment *packet)
 {
@@ -186,6 +281,10 @@ static void on_packet(void *data, struct bytes prefix, const struct segment *pac
 		return;
 	if (is_sent && packet->ends.to_port != 0)
 		w->sample = *packet;
+	if (is_sent && !w->peer.is_machine) {
+		soundness_note_traffic(&w->soundness, loop_now_ms(r->config.loop));
+		schedule_trial(w, loop_now_ms(r->config.loop));
+	}
 	if (is_sent)
 		reachability_note_sent(&w->decision, loop_now_ms(r->config.loop));
 	else if (bytes_eq_str(prefix, REPORT_HEARD))
@@ -253,6 +352,7 @@ static void on_due(struct loop_timer *timer)
 static void watched_free(struct watched *w)
 {
 	loop_timer_stop(&w->timer);
+	loop_timer_stop(&w->trial_timer);
 	free(w->name);
 	free(w);
 }
@@ -266,6 +366,7 @@ static struct watched *adopt_peer(struct reach *r, const struct peer *peer, stru
 		w = NEW(struct watched);
 		w->reach = r;
 		loop_timer_init(&w->timer, r->config.loop, on_due);
+		loop_timer_init(&w->trial_timer, r->config.loop, on_trial_due);
 	}
 	r->has_new_loss |= w->decision.state == REACH_LOST && peer->suspected && !w->peer.suspected;
 	free(w->name);
@@ -372,4 +473,8 @@ void reach_close(struct reach *r, void (*closed)(void *data), void *data)
 	reach_table_close(r->table, on_part_closed, r);
 	closing_hold(&r->closing);
 	resets_close(r->resets, on_part_closed, r);
+	if (r->trials != NULL) {
+		closing_hold(&r->closing);
+		http_trials_close(r->trials, on_part_closed, r);
+	}
 }

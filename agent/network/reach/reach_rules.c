@@ -15,6 +15,8 @@
 #include "agent/network/reach/reach_rules.h"
 
 #include "agent/network/pod/cni.h"
+#include "agent/network/proxy/health_ports.h"
+#include "agent/network/proxy/proxy.h"
 #include "agent/network/reach/packet_log.h"
 #include "agent/network/reach/reachability.h"
 #include "agent/network/reach/segment_socket.h"
@@ -104,7 +106,7 @@ static void write_shortcuts(const struct table *t, const char *field, const char
 			buf_printf(t->out, "%s @%s accept\n", format_key(t, &a, field, bits), set);
 }
 
-/* After masquerading. The agent's own probes are no traffic. */
+/* After masquerading. The agent's own probes and trials are no traffic. The last segments of a trial have no user. */
 static void write_leaving(const struct table *t, unsigned proxy_user)
 {
 	const unsigned all = count_address_bits(t);
@@ -113,6 +115,7 @@ static void write_leaving(const struct table *t, unsigned proxy_user)
 	buf_add_str(t->out, "chain asking {\n");
 	write_shortcuts(t, "daddr", "sent");
 	buf_printf(t->out, "tcp dport %d meta skuid 0 accept\n", PEER_GATEWAY_PORT);
+	buf_printf(t->out, "tcp dport %d accept\n", HEALTH_PROXY_PORT);
 	for (unsigned bits = 0; bits < all; bits++)
 		if (t->has_length[bits])
 			buf_printf(t->out, "%s @peers_%u goto sent_%u\n",
@@ -169,7 +172,7 @@ static void write_errors(const struct table *t)
 			   : "icmpv6 type destination-unreachable icmpv6 code addr-unreachable");
 }
 
-/* Answers the probes of other nodes before a firewall of this machine can drop them. */
+/* Answers the probes of other nodes before a firewall of this machine can drop them, and admits their trials. */
 static void write_answers(const struct table *t, const struct ip *gateway)
 {
 	char text[IP_TEXT_MAX];
@@ -177,6 +180,9 @@ static void write_answers(const struct table *t, const struct ip *gateway)
 	if (gateway->len == 0)
 		return;
 	begin_chain(t, "probes", "input", -10);
+	buf_printf(t->out,
+		   "%s daddr %s tcp dport %d ct mark set ct mark or " PROXY_MARK_ADMITTED "\n",
+		   t->ip, ip_text(gateway, text), HEALTH_PROXY_PORT);
 	buf_printf(t->out, "%s daddr %s tcp dport %d reject with tcp reset\n}\n", t->ip,
 		   ip_text(gateway, text), PEER_GATEWAY_PORT);
 }

@@ -100,12 +100,11 @@ static bool has_evidence(const struct reachability *r)
 	return r->probing == PROBING_WORKS || r->suspected || r->heard_ms + SETTLE_MS < r->sent_ms;
 }
 
-/* A single slow answer, as when this node was busy, does not delay the next conclusion. */
 static uint64_t choose_pause_ms(const struct reachability *r)
 {
 	switch (r->state) {
 	case REACH_EXPECTING:
-		return FAST_MS + min(r->round_trips_ms[0], r->round_trips_ms[1]) / 2;
+		return FAST_MS + reachability_round_trip_ms(r) / 2;
 	case REACH_AVOIDED:
 		return AVOIDED_MS;
 	default:

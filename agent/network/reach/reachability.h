@@ -54,6 +54,12 @@ void reachability_set_suspected(struct reachability *r, bool suspected, uint64_t
 /* At `due_ms` or later, after the answers that have arrived were noted. */
 struct reach_actions reachability_tick(struct reachability *r, uint64_t now_ms);
 
+/* A single slow answer, as when this node was busy, does not count. */
+static inline uint64_t reachability_round_trip_ms(const struct reachability *r)
+{
+	return min(r->round_trips_ms[0], r->round_trips_ms[1]);
+}
+
 /* AVOIDED or LOST. */
 static inline bool reachability_is_silent(const struct reachability *r)
 {
