@@ -166,8 +166,8 @@ TEST(repair, a_restart_replays_the_committed_log_without_a_leader)
 		cluster_kill(&c, i);
 	for (size_t i = 0; i < 2; i++) {
 		cluster_start(&c, i);
-		CHECK_INT(status_of(i).revision,
-			  5); /* Nothing on disk says that the last put is committed. */
+		/* Only a later entry, if there is one, says that the last put is committed. */
+		CHECK(status_of(i).revision == 5 || status_of(i).revision == 6);
 		CHECK(!status_of(i).doubts_log && !store_is_unreliable(c.nodes[i].store));
 	}
 	check_value(cluster_leader(&c, 5000), "a", "1");
