@@ -103,10 +103,11 @@ static struct err *await_leader(struct cluster *c, const char **ret)
 	return e;
 }
 
-struct err *fault_find_node(struct cluster *c, const char *name, const struct topology_node **ret)
+/* names: the words that the caller accepts besides those of machines, for the error. */
+static struct err *find_machine(struct cluster *c, const char *name, const char *names,
+				const struct topology_node **ret)
 {
 	const struct topology *t = &c->topology;
-	const char *names = "leader";
 
 	if (strcmp(name, "leader") == 0)
 		TRY(await_leader(c, &name));
@@ -120,6 +121,11 @@ struct err *fault_find_node(struct cluster *c, const char *name, const struct to
 		names = arena_printf(&c->arena, "%s, %s", names, t->nodes[i].name);
 	}
 	return err_new(ERR_BAD_REQUEST, "the cluster has no machine '%s', only %s", name, names);
+}
+
+struct err *fault_find_node(struct cluster *c, const char *name, const struct topology_node **ret)
+{
+	return find_machine(c, name, "leader", ret);
 }
 
 static bool is_in_group(const struct topology_node *n, const char *group)
@@ -140,7 +146,7 @@ static struct err *add_ports(struct cluster *c, const struct topology_node *own,
 		return NULL;
 	}
 	if (strcmp(name, "masters") != 0 && strcmp(name, "nodes") != 0)
-		TRY(fault_find_node(c, name, &named));
+		TRY(find_machine(c, name, "masters, nodes, clients, leader", &named));
 	for (const struct topology_node *n = t->nodes; n < t->nodes + t->node_count; n++)
 		if ((n == named || is_in_group(n, name)) && strcmp(n->netns, own->netns) != 0)
 			buf_printf(out, "%s,", n->fabric_if);
