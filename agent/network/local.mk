@@ -118,6 +118,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/proxy/proxy_rules.c \
 	agent/network/proxy/rules.c \
 	agent/network/proxy/rules.h \
+	agent/network/reach/arrival.c \
+	agent/network/reach/arrival.h \
 	agent/network/reach/packet_log.c \
 	agent/network/reach/packet_log.h \
 	agent/network/reach/peers.c \
@@ -176,6 +178,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/change_times.c \
 	tests/unit/agent/cni.c \
 	tests/unit/agent/dns.c \
+	tests/unit/agent_network/arrival.c \
 	tests/unit/agent_network/departure.c \
 	tests/unit/agent_network/path.c \
 	tests/unit/agent_network/dns_cache.c \

@@ -24,6 +24,7 @@ struct peer_list {
 	struct peer *items; /* Sorted and disjoint. */
 	size_t count;
 	struct ip own_gateways[2]; /* Of IPv4 and IPv6; len 0 = none. */
+	bool is_arriving;          /* Probes of these get no answer (arrival.h). */
 };
 
 /* `own` has this node's addresses of IPv4 and IPv6 (len 0 = none): other families have no peers.

@@ -13,10 +13,13 @@
 #include "agent/network/reach/reach.h"
 
 #include <inttypes.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/network/pod/cni.h"
 #include "agent/network/proxy/health_ports.h"
+#include "agent/network/reach/arrival.h"
 #include "agent/network/reach/packet_log.h"
 #include "agent/network/reach/reach_rules.h"
 #include "agent/network/reach/reach_table.h"
@@ -65,6 +68,8 @@ struct reach {
 	struct http_trials *trials; /* Likewise. */
 	int log_fd;                 /* -1 likewise. */
 	struct loop_fd_watch log_watch;
+	struct arrival arrival;
+	struct loop_timer arrival_timer;
 	bool has_new_loss;
 	struct loop_later later;
 	struct closing closing;
@@ -377,12 +382,22 @@ static struct watched *adopt_peer(struct reach *r, const struct peer *peer, stru
 	return w;
 }
 
+static void on_arrival_timer(struct loop_timer *timer)
+{
+	struct reach *r = container_of(timer, struct reach, arrival_timer);
+
+	arrival_step(&r->arrival, r->config.services, loop_now_ms(r->config.loop));
+	if (r->arrival.state == ARRIVAL_OVER)
+		reach_update_peers(r);
+	else
+		loop_timer_start(timer, ARRIVAL_POLL_MS);
+}
+
 void reach_update_peers(struct reach *r)
 {
 	const struct reach_config *c = &r->config;
 	scoped_arena a = { 0 };
-	const struct peer_list list =
-		peers_list(&a, c->nodes, c->services, c->own, !c->external_network);
+	struct peer_list list = peers_list(&a, c->nodes, c->services, c->own, !c->external_network);
 	struct map former = { 0 };
 
 	for (size_t i = 0; i < r->count; i++)
@@ -395,6 +410,9 @@ void reach_update_peers(struct reach *r)
 	MAP_FOR(struct watched, w, &former)
 		watched_free(w);
 	map_deinit(&former);
+	list.is_arriving = r->arrival.state != ARRIVAL_OVER;
+	if (r->arrival.state == ARRIVAL_BOOTED)
+		loop_timer_start(&r->arrival_timer, 0);
 	reach_table_set_peers(r->table, &list);
 	loop_later(c->loop, &r->later, on_states_changed);
 }
@@ -436,6 +454,9 @@ struct reach *reach_open(const struct reach_config *config)
 
 	r->config = *config;
 	r->log_fd = -1;
+	if (!config->external_network && if_nametoindex(CNI_BRIDGE) == 0)
+		r->arrival.state = ARRIVAL_BOOTED;
+	loop_timer_init(&r->arrival_timer, config->loop, on_arrival_timer);
 	r->log_watch.on_readable = on_log_readable;
 	r->table = reach_table_open(config->loop, config->nft, config->own);
 	r->resets = resets_open(&(struct resets_config){ .loop = config->loop,
@@ -462,6 +483,7 @@ void reach_close(struct reach *r, void (*closed)(void *data), void *data)
 {
 	closing_begin(&r->closing, closed, data);
 	loop_later_cancel(r->config.loop, &r->later);
+	loop_timer_stop(&r->arrival_timer);
 	tcp_probes_close(r->probes);
 	loop_unwatch_fd(&r->log_watch);
 	if (r->log_fd >= 0)

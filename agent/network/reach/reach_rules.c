@@ -183,8 +183,8 @@ static void write_answers(const struct table *t, const struct ip *gateway)
 	buf_printf(t->out,
 		   "%s daddr %s tcp dport %d ct mark set ct mark or " PROXY_MARK_ADMITTED "\n",
 		   t->ip, ip_text(gateway, text), HEALTH_PROXY_PORT);
-	buf_printf(t->out, "%s daddr %s tcp dport %d reject with tcp reset\n}\n", t->ip,
-		   ip_text(gateway, text), PEER_GATEWAY_PORT);
+	buf_printf(t->out, "%s daddr %s tcp dport %d %s\n}\n", t->ip, ip_text(gateway, text),
+		   PEER_GATEWAY_PORT, t->peers->is_arriving ? "drop" : "reject with tcp reset");
 }
 
 void reach_rules_write(const struct peer_list *peers, bool v6, unsigned proxy_user, struct buf *out)
