@@ -61,7 +61,8 @@ size_t ingress_nodes_choose(struct reconcile *rc, bool (*test)(const struct cach
 			    size_t max, const struct cache_row ***ret)
 {
 	const struct cache_kind *nodes = reconcile_kind(rc, KIND_NODE);
-	const struct cache_row **first = arena_alloc(rc->arena, max * sizeof(*first));
+	const struct cache_row **first =
+		arena_alloc(rc->arena, max * sizeof(const struct cache_row *));
 	struct cache_cursor at;
 	size_t n = 0;
 

@@ -141,9 +141,12 @@ static void end_majority(struct drill *d)
 {
 	const struct topology *t = &d->cluster.topology;
 	struct scene *s = &d->scene;
-	const char *spared = s->pods.list[strcmp(s->pods.list[0].node, s->node->machine) == 0].node;
-	size_t running = t->master_count + t->has_witness - s->node->master;
+	const char *spared;
+	size_t running;
 
+	ASSERT(s->node != NULL);
+	spared = s->pods.list[strcmp(s->pods.list[0].node, s->node->machine) == 0].node;
+	running = t->master_count + t->has_witness - s->node->master;
 	for (size_t i = 0; i < t->master_count && 2 * running > t->master_count + t->has_witness;
 	     i++) {
 		if (scene_hits(s, t->nodes[i].machine) || strcmp(t->nodes[i].machine, spared) == 0)

@@ -84,9 +84,10 @@ static int compare_with_peer(const void *address, const void *item)
 
 static struct watched *find_peer(const struct reach *r, const struct ip *address)
 {
-	struct watched **found = r->count == 0 ? NULL
-					       : bsearch(address, r->peers, r->count,
-							 sizeof(*r->peers), compare_with_peer);
+	struct watched **found = r->count == 0
+					 ? NULL
+					 : bsearch(address, r->peers, r->count,
+						   sizeof(struct watched *), compare_with_peer);
 
 	return found == NULL ? NULL : *found;
 }
@@ -403,7 +404,7 @@ void reach_update_peers(struct reach *r)
 	for (size_t i = 0; i < r->count; i++)
 		map_set(&former, BYTES(&r->peers[i]->peer.range, sizeof(struct cidr)), r->peers[i]);
 	free(r->peers);
-	r->peers = mem_alloc((list.count + 1) * sizeof(*r->peers));
+	r->peers = mem_alloc((list.count + 1) * sizeof(struct watched *));
 	r->count = list.count;
 	for (size_t i = 0; i < list.count; i++)
 		r->peers[i] = adopt_peer(r, &list.items[i], &former);
