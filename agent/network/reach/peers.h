@@ -20,6 +20,12 @@ struct peer {
 	bool suspected; /* The Node has the condition Unreachable. */
 };
 
+/* Sorted and disjoint. */
+struct peer_ranges {
+	const struct cidr *items;
+	size_t count;
+};
+
 struct peer_list {
 	struct peer *items; /* Sorted and disjoint. */
 	size_t count;

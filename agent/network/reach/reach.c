@@ -94,6 +94,12 @@ static struct watched *find_peer(const struct reach *r, const struct ip *address
 
 /* ---- consequences ---- */
 
+static struct peer_ranges get_ranges(const struct buf *ranges)
+{
+	return (struct peer_ranges){ (const struct cidr *)ranges->data,
+				     ranges->len / sizeof(struct cidr) };
+}
+
 static void merge_ranges(struct buf *ranges)
 {
 	ranges->len = sizeof(struct cidr) *
@@ -152,8 +158,7 @@ static void on_states_changed(struct loop_later *later)
 
 	metric_set(&peers_avoided, (int64_t)list_ranges(r, REACH_AVOIDED, &avoided));
 	metric_set(&peers_lost, (int64_t)list_ranges(r, REACH_LOST, &lost));
-	reach_table_set_silent(r->table, (const struct cidr *)avoided.data,
-			       avoided.len / sizeof(struct cidr));
+	reach_table_set_silent(r->table, get_ranges(&avoided), get_ranges(&lost));
 	metric_set(&peers_sick, (int64_t)list_sick_ranges(r, &avoided));
 	if (!bytes_eq(buf_bytes(&avoided),
 		      BYTES(services->avoided, services->avoided_count * sizeof(struct cidr)))) {

@@ -150,15 +150,15 @@ static void write_arriving(const struct table *t)
 
 /*
  * When ARP or neighbour discovery fails, this kernel reports an unreachable host, which would end a
- * connection before its next SYN goes elsewhere. The report passes only for a connection that went to
- * a silent peer for lack of other endpoints.
+ * connection before its next SYN goes elsewhere. The report passes only once the peer is lost: the
+ * connection then went there for lack of other endpoints.
  */
 static void write_errors(const struct table *t)
 {
 	scoped_arena a = { 0 };
 
 	buf_printf(t->out,
-		   "chain unreachable {\nct status dying drop\nct reply %s saddr @silent accept\n",
+		   "chain unreachable {\nct status dying drop\nct reply %s saddr @lost accept\n",
 		   t->ip);
 	for (unsigned bits = 0; bits <= count_address_bits(t); bits++)
 		if (t->has_length[bits])
@@ -202,6 +202,7 @@ void reach_rules_write(const struct peer_list *peers, bool v6, unsigned proxy_us
 	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\ntable %s " TABLE " {\n",
 		   t.ip, t.ip, t.ip);
 	buf_printf(out, "set silent { type %s; flags interval; }\n", t.type);
+	buf_printf(out, "set lost { type %s; flags interval; }\n", t.type);
 	write_expiring_set(&t, "sent", REACH_SAMPLE_MS);
 	write_expiring_set(&t, "heard", REACH_SAMPLE_MS);
 	write_expiring_set(&t, "expected", EXPECTED_MS);
@@ -240,24 +241,34 @@ static void write_silent_rules(bool v6, struct buf *out)
 		   ip, ip, v6 ? 128U : 32U);
 }
 
-void reach_rules_write_silent(const struct cidr *ranges, size_t count, bool v6, struct buf *out)
+/* Returns whether the set has elements. */
+static bool replace_set(const char *name, struct peer_ranges ranges, bool v6, struct buf *out)
 {
 	const char *ip = v6 ? "ip6" : "ip";
 	char text[CIDR_TEXT_MAX];
 	size_t written = 0;
 
-	buf_printf(out, "flush set %s " TABLE " silent\n", ip);
-	buf_printf(out, "flush chain %s " TABLE " silent_arriving\n", ip);
-	buf_printf(out, "flush chain %s " TABLE " silent_output\n", ip);
-	for (size_t i = 0; i < count; i++) {
-		if (ip_is_v6(&ranges[i].ip) != v6)
+	buf_printf(out, "flush set %s " TABLE " %s\n", ip, name);
+	for (size_t i = 0; i < ranges.count; i++) {
+		if (ip_is_v6(&ranges.items[i].ip) != v6)
 			continue;
 		if (written++ == 0)
-			buf_printf(out, "add element %s " TABLE " silent { ", ip);
-		buf_printf(out, "%s, ", cidr_text_short(&ranges[i], text));
+			buf_printf(out, "add element %s " TABLE " %s { ", ip, name);
+		buf_printf(out, "%s, ", cidr_text_short(&ranges.items[i], text));
 	}
-	if (written == 0)
-		return;
-	buf_add_str(out, "}\n");
-	write_silent_rules(v6, out);
+	if (written > 0)
+		buf_add_str(out, "}\n");
+	return written > 0;
+}
+
+void reach_rules_write_silent(struct peer_ranges silent, struct peer_ranges lost, bool v6,
+			      struct buf *out)
+{
+	const char *ip = v6 ? "ip6" : "ip";
+
+	buf_printf(out, "flush chain %s " TABLE " silent_arriving\n", ip);
+	buf_printf(out, "flush chain %s " TABLE " silent_output\n", ip);
+	replace_set("lost", lost, v6, out);
+	if (replace_set("silent", silent, v6, out))
+		write_silent_rules(v6, out);
 }

@@ -13,7 +13,8 @@
 /* Replaces the table of one IP family, with no silent peers. proxy_user: the user id of HAProxy. */
 void reach_rules_write(const struct peer_list *peers, bool v6, unsigned proxy_user,
 		       struct buf *out);
-/* Replaces the addresses of silent peers, which must be disjoint. */
-void reach_rules_write_silent(const struct cidr *ranges, size_t count, bool v6, struct buf *out);
+/* Replaces the addresses of silent peers, and of those among them that are lost. */
+void reach_rules_write_silent(struct peer_ranges silent, struct peer_ranges lost, bool v6,
+			      struct buf *out);
 
 #endif

@@ -102,13 +102,14 @@ void reach_table_set_peers(struct reach_table *t, const struct peer_list *peers)
 	replace_part(t, &t->rules, &text, CHANGE_ALL);
 }
 
-void reach_table_set_silent(struct reach_table *t, const struct cidr *ranges, size_t count)
+void reach_table_set_silent(struct reach_table *t, struct peer_ranges silent,
+			    struct peer_ranges lost)
 {
 	scoped_buf text = { 0 };
 
 	for (int v6 = 0; v6 < 2; v6++)
 		if (t->has_family[v6])
-			reach_rules_write_silent(ranges, count, v6, &text);
+			reach_rules_write_silent(silent, lost, v6, &text);
 	replace_part(t, &t->silent, &text, CHANGE_SILENT);
 }
 

@@ -14,6 +14,7 @@ void reach_table_close(struct reach_table *t, void (*closed)(void *data), void *
 
 /* These copy their lists, and write nothing if those have not changed. */
 void reach_table_set_peers(struct reach_table *t, const struct peer_list *peers);
-void reach_table_set_silent(struct reach_table *t, const struct cidr *ranges, size_t count);
+void reach_table_set_silent(struct reach_table *t, struct peer_ranges silent,
+			    struct peer_ranges lost);
 
 #endif
