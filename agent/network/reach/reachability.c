@@ -47,6 +47,8 @@ void reachability_note_sent(struct reachability *r, uint64_t now_ms)
 	const bool was_answered = r->missed == 0 && r->heard_ms >= r->sent_ms;
 
 	r->sent_ms = now_ms;
+	if (r->unanswered_ms == 0 && r->heard_ms + SETTLE_MS < now_ms)
+		r->unanswered_ms = now_ms;
 	if (r->state == REACH_QUIET || (r->state == REACH_EXPECTING && was_answered))
 		expect_answer(r, now_ms);
 }
@@ -55,7 +57,7 @@ void reachability_note_sent(struct reachability *r, uint64_t now_ms)
 static void note_answer(struct reachability *r, uint64_t alive_ms, uint64_t now_ms)
 {
 	r->heard_ms = now_ms;
-	r->hold_ms = 0;
+	r->unanswered_ms = r->hold_ms = 0;
 	if (r->state == REACH_QUIET || alive_ms >= r->sent_ms + SETTLE_MS)
 		become_quiet(r, now_ms);
 	else
@@ -95,9 +97,10 @@ void reachability_set_suspected(struct reachability *r, bool suspected, uint64_t
 }
 
 /* Probes that never had an answer may meet a firewall, so their silence alone is no evidence. */
-static bool has_evidence(const struct reachability *r)
+static bool has_evidence(const struct reachability *r, uint64_t now_ms)
 {
-	return r->probing == PROBING_WORKS || r->suspected || r->heard_ms + SETTLE_MS < r->sent_ms;
+	return r->probing == PROBING_WORKS || r->suspected ||
+	       (r->unanswered_ms != 0 && now_ms >= r->unanswered_ms + SETTLE_MS);
 }
 
 static uint64_t choose_pause_ms(const struct reachability *r)
@@ -122,9 +125,9 @@ static void advance_state(struct reachability *r, uint64_t now_ms)
 	case REACH_EXPECTING:
 		if (r->missed < FAST_PROBES)
 			break;
-		if (has_evidence(r))
+		if (has_evidence(r, now_ms))
 			enter_state(r, REACH_AVOIDED, now_ms);
-		else
+		else if (r->unanswered_ms == 0)
 			become_quiet(r, now_ms);
 		break;
 	case REACH_AVOIDED:
@@ -138,6 +141,7 @@ static void advance_state(struct reachability *r, uint64_t now_ms)
 		if (r->suspected || now_ms < r->held_until_ms)
 			break;
 		r->probing = PROBING_DOUBTFUL;
+		r->unanswered_ms = 0;
 		become_quiet(r, now_ms);
 		break;
 	}

@@ -31,8 +31,9 @@ struct reachability {
 	enum reach_state state;
 	uint64_t due_ms;            /* Of the next reachability_tick; 0 = none. */
 	uint64_t sent_ms, heard_ms; /* The last reports of traffic, and of any answer. */
-	unsigned missed;            /* Probes since the last answer, or since the state began. */
-	uint64_t round_trips_ms[2]; /* Of the last two probes. */
+	uint64_t unanswered_ms; /* The first report of traffic that no answer covers; 0 = none. */
+	unsigned missed;        /* Probes since the last answer, or since the state began. */
+	uint64_t round_trips_ms[2];      /* Of the last two probes. */
 	uint64_t hold_ms, held_until_ms; /* How long LOST lasts without the masters' suspicion. */
 	enum reach_probing probing;
 	bool suspected; /* By the masters. */
