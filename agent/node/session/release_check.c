@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/versions.h"
 #include "net/http/http_client.h"
+#include "net/loop/loop_uv.h"
 
 #define BODY_MAX 4096
 
@@ -80,6 +81,8 @@ struct err *release_check_start(struct loop *loop, const char *master, const str
 	struct tls *tls;
 	struct err *e;
 
+	if (loop_uv(loop) == NULL)
+		return err_new(ERR_UNIMPLEMENTED, "a virtual loop has no TLS");
 	TRY(tls_open(&(struct tls_config){ .any_peer = true, .alpn = alpn }, &tls));
 	c = NEW(struct release_check);
 	*c = (struct release_check){ .request = { .to = *to,
