@@ -106,6 +106,15 @@ static void write_shortcuts(const struct table *t, const char *field, const char
 			buf_printf(t->out, "%s @%s accept\n", format_key(t, &a, field, bits), set);
 }
 
+/* They go to the first address of a pod network, and their loss only means that the tunnel is needed. */
+static void write_path_echoes(const struct table *t)
+{
+	for (unsigned bits = 0; bits < count_address_bits(t); bits++)
+		if (t->has_length[bits])
+			buf_printf(t->out, "%s type echo-request %s daddr @peers_%u accept\n",
+				   t->ip_len == 4 ? "icmp" : "icmpv6", t->ip, bits);
+}
+
 /* After masquerading. The agent's own probes and trials are no traffic. The last segments of a trial have no user. */
 static void write_leaving(const struct table *t, unsigned proxy_user)
 {
@@ -116,6 +125,7 @@ static void write_leaving(const struct table *t, unsigned proxy_user)
 	write_shortcuts(t, "daddr", "sent");
 	buf_printf(t->out, "tcp dport %d meta skuid 0 accept\n", PEER_GATEWAY_PORT);
 	buf_printf(t->out, "tcp dport %d accept\n", HEALTH_PROXY_PORT);
+	write_path_echoes(t);
 	for (unsigned bits = 0; bits < all; bits++)
 		if (t->has_length[bits])
 			buf_printf(t->out, "%s @peers_%u goto sent_%u\n",
