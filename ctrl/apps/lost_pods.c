@@ -78,7 +78,10 @@ static const struct value *find_loss(const struct value *node)
 {
 	const struct value *c = node_unreachable(node);
 
-	if (c != NULL && !value_is(value_get(c, "reason"), NODE_AWAITED))
+	/* Before the taint, the scheduler might put the replacement on the same node. */
+	if (c != NULL && !value_is(value_get(c, "reason"), NODE_AWAITED) &&
+	    taint_find(value_path(node, "spec.taints"), TAINT_UNREACHABLE, TAINT_NO_SCHEDULE) !=
+		    NULL)
 		return c;
 	c = condition_find(value_get(node, "status"), "Ready");
 	return value_is(value_get(c, "reason"), NODE_MACHINE_LOST) ? c : NULL;

@@ -141,6 +141,23 @@ TEST(lost_pods, which_get_a_replacement)
 	}
 }
 
+TEST(lost_pods, the_replacement_waits_for_the_taint_of_the_node)
+{
+	struct world w;
+
+	start(&w, "", DEFAULT);
+	fake_client_fail(&w.client, &(struct fake_fault){ .resource = "nodes",
+							  .code = ERR_UNAVAILABLE,
+							  .message = "busy",
+							  .times = 8 });
+	set_machine(&w, NODE_NOT_ANSWERING);
+	CHECK(has_text(&w, "pods", "p", "status.conditions", "False"));
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	world_run(&w, 20000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	world_deinit(&w);
+}
+
 TEST(lost_pods, one_that_asks_for_fencing_waits_for_it)
 {
 	struct world w;
