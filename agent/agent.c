@@ -102,6 +102,13 @@ static void send_barrier(void *data, int64_t wanted, int64_t applied)
 	session_send_barrier(a->session, wanted, applied);
 }
 
+static void send_silent_node(void *data, const char *node)
+{
+	struct agent *a = data;
+
+	session_send_silent_node(a->session, node);
+}
+
 /* A hollow node has no rules to apply. */
 static void on_barrier(void *data, int64_t wanted, int64_t applied)
 {
@@ -339,6 +346,7 @@ static struct err *open_machine(struct agent *a)
 	machine.on_change = on_machine_change;
 	machine.send_usage = on_usage;
 	machine.send_barrier = send_barrier;
+	machine.on_silent_node = send_silent_node;
 	machine.try_other_master = try_other_master;
 	machine.find_master = find_master;
 	machine.data = a;

@@ -128,6 +128,13 @@ static const char *name_runtime(struct machine *m)
 			      : m->config.keys->runtime;
 }
 
+static void on_silent_node(void *data, const char *node)
+{
+	const struct machine *m = data;
+
+	m->config.on_silent_node(m->config.data, node);
+}
+
 static void on_services(void *data)
 {
 	struct machine *m = data;
@@ -161,6 +168,7 @@ static struct err *open_network(struct machine *m)
 						      .master_count = c->master_count,
 						      .on_change = on_change,
 						      .on_services = on_services,
+						      .on_silent_node = on_silent_node,
 						      .on_balancers = on_balancers,
 						      .on_pod_range = on_pod_range,
 						      .data = m },

@@ -38,6 +38,7 @@ struct machine_config {
 	void (*send_usage)(void *data, Tripod__V1__Usage *usage);
 	/* See struct departures_config. */
 	void (*send_barrier)(void *data, int64_t wanted, int64_t applied);
+	void (*on_silent_node)(void *data, const char *node); /* As in struct network_config. */
 	/* The present master is too slow for the lease of fencing. */
 	void (*try_other_master)(void *data);
 	const char *(*find_master)(void *data); /* As in struct images_config. */

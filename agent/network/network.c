@@ -668,6 +668,14 @@ static void on_avoided(void *data)
 		n->config.on_services(n->config.data);
 }
 
+static void on_silent_node(void *data, const char *node)
+{
+	const struct network *n = data;
+
+	if (n->config.on_silent_node != NULL)
+		n->config.on_silent_node(n->config.data, node);
+}
+
 static void open_reach(struct network *n)
 {
 	struct reach_config config = { .loop = n->config.loop,
@@ -678,6 +686,7 @@ static void open_reach(struct network *n)
 				       .services = &n->services,
 				       .external_network = n->config.cni == CNI_MODE_EXTERNAL,
 				       .on_change = on_avoided,
+				       .on_silent_node = on_silent_node,
 				       .data = n };
 
 	for (int v6 = 0; v6 < 2; v6++)

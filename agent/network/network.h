@@ -46,6 +46,8 @@ struct network_config {
 	void (*on_change)(void *data);
 	/* The content of network_services may have changed. May be NULL. */
 	void (*on_services)(void *data);
+	/* A node that the masters do not suspect has stopped answering this one. May be NULL. */
+	void (*on_silent_node)(void *data, const char *node);
 	/* The addresses of load balancers that this node can serve; sorted and borrowed. Called while
 	 * there are any, and once when there are none left. */
 	void (*on_balancers)(void *data, const struct ip *addresses, size_t count);

@@ -218,6 +218,8 @@ static void apply_decision(struct watched *w)
 	if (state == before || (state < REACH_AVOIDED && before < REACH_AVOIDED))
 		return;
 	log_change(w);
+	if (state == REACH_AVOIDED && !w->peer.suspected && w->name[0] != '\0')
+		r->config.on_silent_node(r->config.data, w->name);
 	metric_add(&avoidances, state == REACH_AVOIDED);
 	r->has_new_loss |= state == REACH_LOST;
 	loop_later(r->config.loop, &r->later, on_states_changed);

@@ -24,6 +24,7 @@ struct reach_config {
 	bool external_network;
 	/* The avoided addresses of `services` have changed. Not called inside other functions. */
 	void (*on_change)(void *data);
+	void (*on_silent_node)(void *data, const char *node); /* As in struct network_config. */
 	void *data;
 };
 

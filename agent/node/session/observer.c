@@ -46,6 +46,14 @@ void session_answer_probe(struct session *s, const Tripod__V1__Probe *m)
 		log_debug("cannot probe a node", LOG_STR("node", m->node), LOG_ERR(e));
 }
 
+void session_send_silent_node(struct session *s, const char *node)
+{
+	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
+
+	m.silent_node = (char *)node;
+	session_send_now(s, &m);
+}
+
 static void send_trial(void *data, const char *master, uint32_t ms)
 {
 	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;

@@ -86,6 +86,8 @@ void session_try_other(struct session *s);
 void session_report(struct session *s, bool ready, uint32_t pods);
 /* Sends tripod.v1.Barrier, unless there is no connection or it is busy. */
 void session_send_barrier(struct session *s, int64_t wanted, int64_t applied);
+/* The same for the hint that another node does not answer. */
+void session_send_silent_node(struct session *s, const char *node);
 /* Sends resource metrics, unless there is no connection or it is busy. Removes the names of containers
  * from the message if the master has them already. */
 void session_send_usage(struct session *s, Tripod__V1__Usage *usage);

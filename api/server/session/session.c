@@ -32,6 +32,7 @@
 METRIC_GAUGE(sessions, "tripod_agent_sessions", "Sessions of agents");
 
 #define USER_AGENT_MAX 256
+#define HINT_PAUSE_MS  1000
 #define VERSION_MAX    64
 #define NODE_NAME_MAX  253
 #define DAY_S          INT64_C(86400)
@@ -161,6 +162,21 @@ static void handle_probe_result(struct session *s, const Tripod__V1__ProbeResult
 	result.answered = m->answered;
 	result.observer = observer;
 	report.probe_result = &result;
+	probe_reports_publish(session_table_probe_reports(s->server->config.sessions),
+			      s->server->config.store, &report);
+}
+
+/* The hint only hastens a probe, so a wrong one costs nothing else. */
+static void handle_silent_node(struct session *s, char *node)
+{
+	Tripod__V1__MasterReport report = TRIPOD__V1__MASTER_REPORT__INIT;
+	const uint64_t now_ms = loop_now_ms(s->call->loop);
+
+	if (now_ms < s->next_hint_ms || strlen(node) > NODE_NAME_MAX)
+		return;
+	s->next_hint_ms = now_ms + HINT_PAUSE_MS;
+	report.overdue = &node;
+	report.n_overdue = 1;
 	probe_reports_publish(session_table_probe_reports(s->server->config.sessions),
 			      s->server->config.store, &report);
 }
@@ -386,6 +402,8 @@ static struct err *handle_message(struct session *s, const Tripod__V1__AgentMess
 		handle_trial(s, m->trial);
 	if (m->probe_result != NULL)
 		handle_probe_result(s, m->probe_result);
+	if (m->silent_node[0] != '\0')
+		handle_silent_node(s, m->silent_node);
 	if (m->barrier != NULL)
 		handle_barrier(s, m->barrier);
 	return NULL;

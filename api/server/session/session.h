@@ -28,10 +28,11 @@ struct session {
 	size_t body_bytes;  /* Of requests in flight. */
 	int64_t ends_s;     /* Unix time from which the agent must authenticate again. */
 	uint64_t last_id;
-	size_t trials; /* Asked for, and not reported. */
-	size_t probes; /* Sent to the agent, and not answered. */
-	bool blocked;  /* The stream is full: responses are paused. */
-	bool paused;   /* Too many bytes of requests: reading is paused. */
+	size_t trials;         /* Asked for, and not reported. */
+	size_t probes;         /* Sent to the agent, and not answered. */
+	uint64_t next_hint_ms; /* Earlier hints at silent nodes are dropped. */
+	bool blocked;          /* The stream is full: responses are paused. */
+	bool paused;           /* Too many bytes of requests: reading is paused. */
 };
 
 extern const struct grpc_service api_agent_service;
