@@ -51,10 +51,12 @@ static void write_link(const struct link_change *c, unsigned index, struct buf *
 	if (c->kind == LINK_HAIRPIN) {
 		netlink_put(out, IFLA_BRPORT_MODE, &(uint8_t){ BRIDGE_MODE_HAIRPIN }, 1);
 	} else if (c->parent != NULL) {
-		netlink_put_u32(out, IFLA_VXLAN_ID, VXLAN_ID);
+		if (index == 0) { /* The kernel refuses them for a device that exists. */
+			netlink_put_u32(out, IFLA_VXLAN_ID, VXLAN_ID);
+			netlink_put(out, IFLA_VXLAN_PORT, &(uint16_t){ htons(VXLAN_PORT) }, 2);
+			netlink_put(out, IFLA_VXLAN_LEARNING, &(uint8_t){ 0 }, 1);
+		}
 		netlink_put_u32(out, IFLA_VXLAN_LINK, if_nametoindex(c->parent));
-		netlink_put(out, IFLA_VXLAN_PORT, &(uint16_t){ htons(VXLAN_PORT) }, 2);
-		netlink_put(out, IFLA_VXLAN_LEARNING, &(uint8_t){ 0 }, 1);
 		put_ip(out, ip_is_v6(&c->source) ? IFLA_VXLAN_LOCAL6 : IFLA_VXLAN_LOCAL, c->source);
 	}
 	netlink_end_nest(out, data);
@@ -131,17 +133,19 @@ static const struct {
 struct err *link_change_apply(struct link_change c)
 {
 	const unsigned index = c.device != NULL ? if_nametoindex(c.device) : 0;
+	const bool exists = c.kind == LINK_DEVICE && !c.remove && index != 0;
 	scoped_buf body = { 0 };
 	scoped_arena a = { 0 };
 	int eno = ENODEV;
 
-	if (c.kind == LINK_DEVICE && !c.remove && index != 0)
+	/* A tunnel follows the machine to a new address. */
+	if (exists && c.parent == NULL)
 		return NULL;
 	kinds[c.kind].write(&c, index, &body);
 	if (index != 0 || c.device == NULL || c.kind == LINK_DEVICE)
-		eno = netlink_change(NETLINK_ROUTE,
-				     c.remove ? kinds[c.kind].remove : kinds[c.kind].add,
-				     c.remove ? 0 : kinds[c.kind].flags, buf_bytes(&body));
+		eno = netlink_change(
+			NETLINK_ROUTE, c.remove ? kinds[c.kind].remove : kinds[c.kind].add,
+			c.remove || exists ? 0 : kinds[c.kind].flags, buf_bytes(&body));
 	if (eno == 0 ||
 	    (c.remove && (eno == ENODEV || eno == ESRCH || eno == ENOENT || eno == EADDRNOTAVAIL)))
 		return NULL;
