@@ -5,8 +5,8 @@
 
 #include "base/ip.h"
 
-/* Members that are zero are left out. Each change can be repeated: a device that exists stays, other
- * entries are replaced, and removing what does not exist succeeds. */
+/* Members that are zero are left out. Each change can be repeated: a device that exists stays, with
+ * a new source and parent; other entries are replaced, and removing what does not exist succeeds. */
 struct link_change {
 	enum link_kind {
 		LINK_DEVICE, /* type, mac, mtu; for VXLAN also source and parent, the device below it */
