@@ -223,6 +223,8 @@ struct err *api_impersonate(struct api_request *r) MUST_CHECK;
 enum decision { DECISION_NO_OPINION, DECISION_ALLOW, DECISION_DENY };
 enum decision api_authorize(struct api_server *s, const struct user *u, const struct attributes *at,
 			    struct arena *a, const char **ret_reason);
+/* May this user do everything with every resource, as with the role cluster-admin? */
+bool api_has_all_rights(struct api_server *s, const struct user *u, struct arena *a);
 /* FORBIDDEN with Kubernetes' message unless api_authorize allows the request. */
 struct err *api_check_authorized(struct api_request *r) MUST_CHECK;
 /* An update or apply that creates the object also requires the right to create it. */

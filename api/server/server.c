@@ -54,7 +54,7 @@ static bool has_large_messages(struct api_request *r)
 		return user_node_name(&r->user) != NULL ||
 		       user_in_group(&r->user, "system:masters");
 	return bytes_has_prefix(r->x->path, BYTES_STR(MAINTENANCE_PATH)) &&
-	       orders_is_administrator(r);
+	       api_has_all_rights(r->server, &r->user, r->a);
 }
 
 /* gRPC's reflection and health services have no authorization, so anonymous callers are refused

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: the objects of `tripod user create --namespace`.
+ * io: the objects of `tripod user create`. An administrator has a ClusterRoleBinding, and others:
  *
  *   Namespace -> its Pod Security level -> ServiceAccount -> RoleBinding -> TokenRequest
  *
@@ -197,22 +197,28 @@ static struct err *find_role(const struct account *c, struct colleague *who)
 	return NULL;
 }
 
-/* Another role needs a new binding, since roleRef is immutable. */
+/* Without a namespace, for the whole cluster. Another role needs a new binding, since roleRef is immutable. */
 static struct err *bind_role(const struct account *c, const struct colleague *who)
 {
 	struct arena *a = c->a;
-	const char *bindings = arena_printf(a, ACCOUNT_RBAC "/namespaces/%s/rolebindings", who->ns);
+	const char *bindings =
+		who->ns != NULL
+			? arena_printf(a, ACCOUNT_RBAC "/namespaces/%s/rolebindings", who->ns)
+			: ACCOUNT_RBAC "/clusterrolebindings";
 	const char *name = arena_printf(a, BINDING_PREFIX "%s", c->name);
 	const char *path = arena_printf(a, "%s/%s", bindings, name);
 	struct value binding = make_labeled(a, name, COLLEAGUE_LABEL, c->name), stored;
 
 	account_fill_binding(c, who->role, &binding);
+	/* A token that was issued for one namespace must not become an administrator's. */
+	if (who->ns == NULL)
+		value_set(a, &binding, "subjects", value_list());
 	value_append(a, value_need_list(a, &binding, "subjects"),
 		     OBJECT_OF(a, { "kind", value_str("User") }, { "name", value_str(who->user) }));
 	TRY(account_create_once(c, bindings, &binding, &stored));
 	if (!value_is(metadata_label(&stored, COLLEAGUE_LABEL), c->name))
-		return err_new(ERR_CONFLICT,
-			       "the RoleBinding %s exists, and is not from this command", name);
+		return err_new(ERR_CONFLICT, "the binding %s exists, and is not from this command",
+			       name);
 	if (value_is(value_path(&stored, "roleRef.name"), who->role))
 		return NULL;
 	TRY(request_api(c->api, "DELETE", path, NULL, a, &stored));
@@ -248,4 +254,12 @@ struct err *colleague_admit(const struct call *call, const struct request_target
 			 "and so become root on a node; the role admin may not");
 	c->selector = arena_printf(a, COLLEAGUE_LABEL "=%s", account.name);
 	return account_issue_token(&account, c->ttl_s, &c->token);
+}
+
+struct err *colleague_make_administrator(struct arena *a, const struct request_target *api,
+					 const char *user)
+{
+	const struct account account = { a, api, OWN_USERS_NAMESPACE, name_account(a, user) };
+
+	return bind_role(&account, &(struct colleague){ user, .role = COLLEAGUE_ADMINISTRATOR });
 }

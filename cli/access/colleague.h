@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gives a user a namespace, a role in it, and a token for the dashboard. */
+/* Gives a user a role, in a namespace or as an administrator. All calls block. */
 #ifndef CLI_ACCESS_COLLEAGUE_H
 #define CLI_ACCESS_COLLEAGUE_H
 
 #include "cli/access/account.h"
 #include "cli/grammar/call.h"
+
+#define COLLEAGUE_ADMINISTRATOR "cluster-admin"
 
 struct colleague {
 	const char *user, *ns;
@@ -15,10 +17,12 @@ struct colleague {
 	struct account_token token;
 };
 /*
- * Blocks. Asks as confirm.h does before a role with which the user could become root on a node.
+ * Asks as confirm.h does before a role with which the user could become root on a node.
  * A repeated call completes one that was interrupted.
  */
 struct err *colleague_admit(const struct call *call, const struct request_target *api,
 			    struct colleague *c) MUST_CHECK;
+struct err *colleague_make_administrator(struct arena *a, const struct request_target *api,
+					 const char *user) MUST_CHECK;
 
 #endif

@@ -124,6 +124,8 @@ static void print_summary(const struct issue *o, struct api_endpoint server, con
 
 	printf("kubeconfig of %s is %s\n", c->user, out);
 	if (c->ns == NULL) {
+		if (c->role != NULL)
+			progress("%s is an administrator of the whole cluster", c->user);
 		progress("the certificate expires at %s", expires);
 		return;
 	}
@@ -154,6 +156,8 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 	TRY(m->pki == NULL ? request_identity(o)
 			   : pki_issue(m->ca_file, arena_printf(o->a, "%s/ca.key", m->pki),
 				       &o->request, o->user.cert, o->user.key));
+	if (o->colleague.ns == NULL && o->colleague.role != NULL)
+		TRY(colleague_make_administrator(o->a, &o->api, o->colleague.user));
 	if (o->colleague.ns != NULL) {
 		TRY(colleague_admit(o->call, &o->api, &o->colleague));
 		o->user.ns = o->colleague.ns;
@@ -215,6 +219,11 @@ struct err *run_user_create(struct call *call)
 		return err_new(ERR_BAD_REQUEST, "option '--out' is required for this name");
 	o.colleague = (struct colleague){ name, call_text(call, "namespace"),
 					  call_text(call, "cluster-role"), o.ttl_s };
+	if (o.colleague.ns == NULL && o.colleague.role != NULL &&
+	    strcmp(o.colleague.role, COLLEAGUE_ADMINISTRATOR) != 0)
+		return err_new(ERR_BAD_REQUEST,
+			       "option '--cluster-role' needs '--namespace', except "
+			       "for " COLLEAGUE_ADMINISTRATOR);
 	TRY(check_output(&o, call, out));
 	TRY(masters_find(call, &m));
 	TRY(held_open_api(&m, &o.api));

@@ -91,6 +91,15 @@ enum decision api_authorize(struct api_server *s, const struct user *u, const st
 	return decide_request(s, u, at, a, ret_reason, &outline);
 }
 
+bool api_has_all_rights(struct api_server *s, const struct user *u, struct arena *a)
+{
+	struct attributes all = ATTRIBUTES_NONE;
+
+	all.is_resource = true;
+	all.verb = all.group = all.version = all.resource = "*";
+	return api_authorize(s, u, &all, a, NULL) == DECISION_ALLOW;
+}
+
 /* A pod may keep this to its log, or to itself. Returns `e`. */
 static struct err *note_denial(const struct api_request *r, struct err *e)
 {

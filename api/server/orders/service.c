@@ -19,15 +19,6 @@ struct pending_call {
 	struct loop_post post;
 };
 
-bool orders_is_administrator(struct api_request *r)
-{
-	struct attributes all = ATTRIBUTES_NONE;
-
-	all.is_resource = true;
-	all.verb = all.group = all.version = all.resource = "*";
-	return api_authorize(r->server, &r->user, &all, r->a, NULL) == DECISION_ALLOW;
-}
-
 static bool is_for_machines(const char *method)
 {
 	return strcmp(method, "Report") == 0 || strcmp(method, "Read") == 0;
@@ -49,7 +40,7 @@ static struct err *check_caller(struct pending_call *p)
 	if (http_header_get(r.x, "impersonate-user").len > 0)
 		return err_new(ERR_FORBIDDEN, "this service does not support impersonation");
 	node = user_node_name(&r.user);
-	if (node == NULL && orders_is_administrator(&r))
+	if (node == NULL && api_has_all_rights(r.server, &r.user, r.a))
 		return NULL;
 	if (node == NULL || !call->peer->verified || !is_for_machines(p->c.method))
 		return err_new(ERR_FORBIDDEN,

@@ -25,10 +25,6 @@ struct orders_handler {
 	void (*submit)(struct orders_handler *h, struct orders_call *c); /* Any thread. */
 };
 
-struct api_request;
-/* Of an authenticated request: may its user do everything with every resource? */
-bool orders_is_administrator(struct api_request *r);
-
 extern const struct grpc_service api_maintenance_service;
 
 #endif

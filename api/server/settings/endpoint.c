@@ -2,11 +2,13 @@
 /*
  * wiring: reads and replaces the cluster's settings.
  *
- *   body -> barrier -> GET: respond
- *                      PUT: check -> store if the revision is still the client's -> respond [fields: unchecked]
+ *   body -> rights -> barrier -> GET: respond
+ *                                PUT: check -> store if the revision is still the client's -> respond [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
+#include "api/server/auth/auth.h"
 #include "api/server/hold.h"
+#include "api/server/login/attempt.h"
 #include "api/server/login/login.h"
 #include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
@@ -24,6 +26,7 @@
 
 struct settings_call {
 	struct api_request *r;
+	struct login_attempt attempt;
 	struct request_barrier barrier;
 	struct store_write write;
 	struct store_status status;
@@ -202,6 +205,41 @@ static void serve_post(struct settings_call *c)
 	}
 }
 
+static bool is_administrator(struct api_request *r, const struct user *u)
+{
+	const char *ns, *name;
+
+	return !user_is_service_account(r->a, u->name, &ns, &name) &&
+	       api_has_all_rights(r->server, u, r->a);
+}
+
+bool cluster_settings_allow(struct api_request *r)
+{
+	return is_administrator(r, &r->user) &&
+	       (r->impersonator.name == NULL || is_administrator(r, &r->impersonator));
+}
+
+static void serve_administrator(struct login_attempt *t)
+{
+	struct settings_call *c = container_of(t, struct settings_call, attempt);
+	struct api_request *r = c->r;
+	bool is_allowed;
+
+	login_attempt_begin(t);
+	is_allowed = cluster_settings_allow(r);
+	if (login_attempt_wait(t, r->loop, serve_administrator))
+		return;
+	if (!is_allowed)
+		end_call(r, NULL,
+			 forbidden_error(&r->user, &r->at,
+					 "only users with the role cluster-admin may, and no "
+					 "service accounts"));
+	else if (strcmp(r->at.verb, "post") == 0)
+		serve_post(c);
+	else
+		request_await_revision(r, &c->barrier, 0, on_barrier);
+}
+
 static void on_last_part(struct api_request *r)
 {
 	struct settings_call *c = ARENA_NEW(r->a, struct settings_call);
@@ -209,23 +247,12 @@ static void on_last_part(struct api_request *r)
 	if (r->answered)
 		return;
 	c->r = request_ref(r);
-	if (strcmp(r->at.verb, "post") == 0) {
-		serve_post(c);
-		return;
-	}
-	request_await_revision(r, &c->barrier, 0, on_barrier);
+	serve_administrator(&c->attempt);
 }
 
 void cluster_settings_serve(struct api_request *r)
 {
-	if (!user_in_group(&r->user, "system:masters")) {
-		respond_error(
-			r, forbidden_error(&r->user, &r->at, "only the group system:masters may"));
-	} else if (r->impersonator.name != NULL &&
-		   !user_in_group(&r->impersonator, "system:masters")) {
-		respond_error(r, forbidden_error(&r->impersonator, &r->at,
-						 "impersonation gives no access to the settings"));
-	} else if (login_of(r->server) == NULL || login_of(r->server)->authority == NULL) {
+	if (login_of(r->server) == NULL || login_of(r->server)->authority == NULL) {
 		respond_error(r, err_new(ERR_NOT_FOUND, "this server has no settings"));
 	} else if (strcmp(r->at.verb, "get") != 0 && strcmp(r->at.verb, "put") != 0 &&
 		   strcmp(r->at.verb, "post") != 0) {

@@ -2,10 +2,10 @@
 /*
  * wiring: SettingsSecret, an admission plugin of our own, and the endpoint's view of the Secret.
  *
- *   create (system:masters) -> update (also cluster-admin) -> delete: the settings stay
+ *   create (an administrator) -> update (also service accounts with cluster-admin) -> delete: the settings stay
  *
- * No role gives access to the settings until system:masters delegates them by creating the Secret. A
- * key of the store records that, since an earlier release let others create a Secret of this name.
+ * No service account has access to the settings until an administrator delegates them by creating the Secret.
+ * A key of the store records that, since an earlier release let others create a Secret of this name.
  * That key changes only together with the Secret, whose revision guards both. [fields: unchecked]
  */
 #include "api/server/settings/secret.h"
@@ -22,21 +22,6 @@
 #define DELEGATED_KEY CLUSTER_SETTINGS_KEY "-delegated"
 
 /* ---- writes of the Secret ---- */
-
-static bool is_master(const struct api_request *r)
-{
-	return user_in_group(&r->user, "system:masters") &&
-	       (r->impersonator.name == NULL || user_in_group(&r->impersonator, "system:masters"));
-}
-
-static bool is_cluster_admin(struct api_request *r)
-{
-	struct attributes at = ATTRIBUTES_NONE;
-
-	at.is_resource = true;
-	at.verb = at.group = at.version = at.resource = "*";
-	return api_authorize(r->server, &r->user, &at, r->a, NULL) == DECISION_ALLOW;
-}
 
 /* The check of keys replaces a former name, which could then not be unset by removing its line. */
 static struct err *check_names(struct arena *a, const struct value *document,
@@ -86,9 +71,10 @@ static struct err *admit_document(struct admission *ad)
 
 static struct err *admit_creation(struct admission *ad)
 {
-	if (!is_master(ad->r))
-		return admission_forbid(ad, "only the group system:masters may create it; then the "
-					    "role cluster-admin may change it");
+	if (!cluster_settings_allow(ad->r))
+		return admission_forbid(ad,
+					"only a user with the role cluster-admin may create it; "
+					"then service accounts with that role may change it");
 	commit_put(ad->r->a, &ad->r->commit, DELEGATED_KEY, BYTES_STR("true"));
 	return admit_document(ad);
 }
@@ -119,7 +105,7 @@ struct err *settings_secret_validate(struct admission *ad)
 		return admission_forbid(
 			ad, "it has no effect on the settings: delete it and create it again");
 	}
-	if (!is_cluster_admin(r))
+	if (!api_has_all_rights(r->server, &r->user, r->a))
 		return admission_forbid(ad,
 					"it holds the cluster's settings, and user \"%s\" lacks "
 					"the role cluster-admin",

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Settings that are made once for the cluster. They are one JSON object in the store, with a member for
- * each row of the table and each configuration key that is set. It is no resource, so no role grants it, and the etcd API cannot
- * write it.
+ * each row of the table and each configuration key that is set. It is no resource, so only administrators
+ * have access, and the etcd API cannot write it.
  */
 #ifndef API_SERVER_SETTINGS_TABLE_H
 #define API_SERVER_SETTINGS_TABLE_H
@@ -14,7 +14,7 @@
 /* See master/settings/defaults.h. The oldest stores lack it until their migration. */
 #define CLUSTER_DEFAULTS_KEY CLUSTER_SETTINGS_KEY "-defaults"
 /*
- * For system:masters. GET: {revision, settings, inSecret, members, agents, report}. `inSecret` lists
+ * For administrators. GET: {revision, settings, inSecret, members, agents, report}. `inSecret` lists
  * the names that the Secret of secret.h has. The report tells what this master
  * uses: {revision, problems, keys, file, pending}. PUT: {revision, settings}, which answers with the new
  * revision, and stores nothing with `dryRun`. POST: see struct settings_authority.
@@ -84,6 +84,11 @@ struct err *cluster_settings_parse(struct arena *a, const struct store_kv *store
 /* Checks what differs from `before`, and adds what must be kept of that. BAD_REQUEST. */
 struct err *cluster_settings_admit(struct arena *a, const struct value *before,
 				   struct value *settings) MUST_CHECK;
+/*
+ * Whether the sender is an administrator: a user with all rights. Service accounts are none, since many
+ * charts give them cluster-admin, and the settings can turn off the audit log. (endpoint.c)
+ */
+bool cluster_settings_allow(struct api_request *r);
 /* Answers a request for CLUSTER_SETTINGS_PATH. (endpoint.c) */
 void cluster_settings_serve(struct api_request *r);
 

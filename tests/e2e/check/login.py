@@ -128,8 +128,6 @@ def check_narrow_rights():
     api.code("admin", "/api/v1/namespaces/allow/secrets", {"metadata": {"name": "s2"}})
     page = api.json("admin", "/api/v1/namespaces/allow/secrets?fieldSelector=metadata.name%3Ds1&limit=1")
     check("list.of_one_name_tells_no_other", [len(page["items"]), page["metadata"].get("continue")], [1, None])
-    as_master = {"Impersonate-User": "x", "Impersonate-Group": "system:masters"}
-    check("settings.refuse_impersonation", [api.code("hook-boss", path, headers=as_master) for path in ("/api", "/tripod/v1/settings")], [200, 403])
 
 
 def check_no_lockout():
@@ -139,6 +137,7 @@ def check_no_lockout():
     document["authorizers"] += cases.FILES["authorization"]["authorizers"][2:]
     configure("authorization", document)
     check("dashboard.asks_the_webhook", [api.code(t, "/ui/status") for t in ("hook-boss", "hook-b")], [200, 403])
+    check("settings.ask_the_webhook", [api.code(t, "/tripod/v1/settings") for t in ("hook-boss", "hook-b")], [200, 403])
     check("kubectl.body_waits", lab.kubectl("hook-boss", "create", "configmap", "k", "--from-file", lab.write("large", "x" * 900000)), "configmap/k created")
     lab.write("strict.conf", {"clusters": [{"cluster": {"server": "https://127.0.0.1:1", "certificate-authority": "lab.crt"}}]})
     configure("authorization", document)
