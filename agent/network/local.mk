@@ -94,6 +94,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/pod/veth.h \
 	agent/network/policy/policy.c \
 	agent/network/policy/policy.h \
+	agent/network/policy/policy_proxy.c \
+	agent/network/policy/policy_proxy.h \
 	agent/network/policy/policy_rows.c \
 	agent/network/policy/policy_rows.h \
 	agent/network/policy/policy_rules.c \

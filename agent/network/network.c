@@ -24,6 +24,7 @@
 #include "agent/network/balancer/balancers.h"
 #include "agent/network/dns/dns_feed.h"
 #include "agent/network/firewall.h"
+#include "agent/network/ingress/user.h"
 #include "agent/network/master_addresses.h"
 #include "agent/network/network.h"
 #include "agent/network/node_lists.h"
@@ -81,6 +82,7 @@ struct network {
 	struct reach *reach;
 	struct attach *attach;
 	struct policies *policies; /* NULL: network policies are disabled. */
+	struct policy_site site;
 	/* NULL: the kernel has br_netfilter, or network policies are disabled. */
 	struct pod_bridge *bridge;
 	struct pod_sources *sources;
@@ -267,6 +269,8 @@ static void update_nodes(struct network *n)
 	routing_set_nodes(n->routing, node_lists_find_cidr(l.own, l.own_count, false), own_v6,
 			  l.routes, l.route_count);
 	set_rule_nodes(n, &a, &l);
+	if (n->policies != NULL)
+		policies_set_site(n->policies, &n->site);
 	if (own_v6[0] != '\0' && !n->v6_prepared && !attach_has_conf(n->attach)) {
 		pod_bridge_prepare_v6();
 		n->v6_prepared = true;
@@ -587,6 +591,11 @@ static void add_running_pod(void *data, const char *ns, const char *name, const 
 /* Running pods that policies select are isolated by the first rules written. */
 static void open_policies(struct network *n)
 {
+	n->site = (struct policy_site){ .nodes = &n->nodes,
+					.node = n->config.keys->name,
+					.proxy_user = ingress_find_user().user_id };
+	for (int v6 = 0; v6 < 2; v6++)
+		(void)cidr_parse_network(BYTES_STR(n->service_cidrs[v6]), &n->site.services[v6]);
 	if (network_keys_backend(n->config.keys) != NETWORK_NONE ||
 	    find_cni_conf(&n->config) == NULL)
 		n->policies = policies_open(n->config.loop, n->config.client, n->events,

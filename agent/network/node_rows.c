@@ -7,6 +7,7 @@
 
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/node_unreachable.h"
+#include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "base/ip.h"
 
 static void row_free(struct node_row *row)
@@ -85,6 +86,8 @@ static struct node_row *read_row(const struct value *node)
 		value_get(labels, "node.kubernetes.io/exclude-from-external-load-balancers") !=
 		NULL;
 	row->unreachable = node_unreachable(node) != NULL;
+	row->knows_proxies = value_list_has(value_path(node, "status.declaredFeatures"),
+					    BYTES_STR(PROXY_POD_FEATURE));
 	row->seen = true;
 	return row;
 }
@@ -95,7 +98,7 @@ static bool is_same(const struct node_row *a, const struct node_row *b)
 	    strcmp(a->addresses[1], b->addresses[1]) != 0 || strcmp(a->zone, b->zone) != 0 ||
 	    a->cidr_count != b->cidr_count || a->ip_count != b->ip_count ||
 	    a->leaving != b->leaving || a->excluded != b->excluded ||
-	    a->unreachable != b->unreachable)
+	    a->unreachable != b->unreachable || a->knows_proxies != b->knows_proxies)
 		return false;
 	for (size_t i = 0; i < a->ip_count; i++)
 		if (ip_cmp(&a->ips[i], &b->ips[i]) != 0)

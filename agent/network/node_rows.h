@@ -8,7 +8,8 @@
 #define NODE_CIDRS_MAX 2
 #define NODE_IPS_MAX   16
 /* What rows are made of, as a client_watch names it. Heartbeats change other fields. */
-#define NODE_ROW_FIELDS "metadata.labels,metadata.deletionTimestamp,spec,status.addresses"
+#define NODE_ROW_FIELDS                                                                            \
+	"metadata.labels,metadata.deletionTimestamp,spec,status.addresses,status.declaredFeatures"
 
 struct node_row {
 	struct arena arena; /* Owns all other members. */
@@ -19,9 +20,10 @@ struct node_row {
 	size_t cidr_count;
 	struct ip ips[NODE_IPS_MAX]; /* All reported addresses. */
 	size_t ip_count;
-	bool leaving;     /* Being deleted, or marked for deletion by the cluster autoscaler. */
-	bool excluded;    /* From load balancers, by a label. */
-	bool unreachable; /* By that condition, which arrives with the taint that follows it. */
+	bool leaving;       /* Being deleted, or marked for deletion by the cluster autoscaler. */
+	bool excluded;      /* From load balancers, by a label. */
+	bool unreachable;   /* By that condition, which arrives with the taint that follows it. */
+	bool knows_proxies; /* It has PROXY_POD_FEATURE. */
 	bool seen;
 };
 struct node_rows {

@@ -26,6 +26,7 @@
 #include "api/machinery/tripod/agent_node.h"
 #include "api/machinery/tripod/node_tunnel.h"
 #include "api/machinery/tripod/node_unreachable.h"
+#include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "api/machinery/tripod/proxy_health.h"
 #include "api/machinery/tripod/replicated.h"
 #include "api/machinery/cause/setup_causes.h"
@@ -184,6 +185,7 @@ static struct value build_declared_features(struct arena *a, const struct node_i
 		"RestartAllContainersOnContainerExits",
 		AGENT_FEATURE,
 		FENCING_FEATURE,
+		PROXY_POD_FEATURE,
 	};
 	struct value list = value_list();
 

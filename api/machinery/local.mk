@@ -258,6 +258,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/local_volume.h \
 	api/machinery/tripod/loss.c \
 	api/machinery/tripod/loss.h \
+	api/machinery/tripod/proxy/proxy_pod.c \
+	api/machinery/tripod/proxy/proxy_pod.h \
 	api/machinery/tripod/proxy_health.c \
 	api/machinery/tripod/proxy_health.h \
 	api/machinery/cause/refusal_adapter.c \

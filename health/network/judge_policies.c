@@ -4,6 +4,7 @@
  * they are a fault only if they admit no client that exists, not the Ingress or load balancer
  * before their pods, or not a connection that a pod has tried. [fields: unchecked]
  */
+#include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "base/ip.h"
 #include "health/judge.h"
 
@@ -43,6 +44,18 @@ const char *judge_find_egress_policy(const struct judge *j, const struct value *
 		found = policy;
 	}
 	return found != NULL ? health_name_object(j->a, found) : NULL;
+}
+
+static const struct value *get_namespace_labels(const void *data, const char *name)
+{
+	return metadata_labels(judge_find(data, "namespaces", "", name));
+}
+
+static bool selects_proxy(const struct judge *j, const struct value *policy,
+			  const struct value *peer)
+{
+	return proxy_pod_is_selected(peer, metadata_namespace_bytes(policy),
+				     (struct proxy_pod_namespaces){ get_namespace_labels, j });
 }
 
 /* ---- rules for incoming connections ---- */
@@ -91,6 +104,8 @@ static bool has_client(const struct judge *j, const struct value *policy, const 
 	const struct value *namespaces = value_get(peer, "namespaceSelector"),
 			   *pods = value_get(peer, "podSelector");
 
+	if (selects_proxy(j, policy, peer))
+		return true;
 	if (namespaces == NULL)
 		return has_client_in(j, metadata_namespace_bytes(policy), pods);
 	VALUE_FOR(ns, judge_list(j, "namespaces")) {
@@ -223,6 +238,7 @@ static bool misses_all(const struct judge *j, const struct value *policy)
 struct peer {
 	const struct value *pod; /* NULL: it is outside the pod network. */
 	const char *address;     /* "": it is not known, and may be in any block. */
+	bool is_proxy;
 };
 
 static bool is_in_block(const struct value *block, const char *address)
@@ -246,6 +262,8 @@ static bool matches_peer(const struct judge *j, const struct value *policy,
 
 	if (value_get(item, "ipBlock") != NULL)
 		return is_in_block(value_get(item, "ipBlock"), other.address);
+	if (other.is_proxy)
+		return selects_proxy(j, policy, item);
 	if (other.pod == NULL || value_true(value_path(other.pod, "spec.hostNetwork")) ||
 	    !judge_selects(j, value_get(item, "podSelector"), other.pod))
 		return false;
@@ -332,7 +350,7 @@ static bool judge_namespace_label(struct judge *j, const struct value *policy,
 	const struct member *label;
 	const char *name;
 
-	if (value_member_count(labels) != 1)
+	if (value_member_count(labels) != 1 || selects_proxy(j, policy, peer))
 		return false;
 	label = value_member_at(labels, 0);
 	name = value_cstr(j->a, &label->value);
@@ -445,40 +463,47 @@ bool judge_policies_of_service(struct judge *j, const struct value *service)
 	return policy != NULL || !judge_may_compare(j, NULL);
 }
 
-/* Through a tunnel, a node sends from an address in its range of pods. */
-static bool admits_a_node(const struct judge *j, const struct value *pod)
+/* A block may name a proxy by its own address, by that of its node, or by that of the node's tunnel. */
+static const struct value *find_denial_of_proxy(const struct judge *j, const struct value *pod,
+						const struct value *node)
 {
-	VALUE_FOR(node, judge_list(j, "nodes")) {
-		const char *range = judge_text(j, node, "spec.podCIDR");
-		const struct peer direct = { NULL, health_node_address(j->a, node) };
-		const struct peer tunneled = { NULL,
-					       arena_strndup(j->a, range, strcspn(range, "/")) };
+	const char *addresses[3] = { health_node_address(j->a, node) };
+	const struct value *policy = NULL;
+	struct cidr pods;
 
-		if (!judge_may_search(j) || find_denial(j, pod, false, direct, 0) == NULL ||
-		    find_denial(j, pod, false, tunneled, 0) == NULL)
-			return true;
+	if (cidr_parse_network(value_bytes(value_path(node, "spec.podCIDR")), &pods)) {
+		const struct ip own = proxy_pod_address(&pods);
+
+		addresses[1] = arena_ip_text(j->a, &own);
+		addresses[2] = arena_ip_text(j->a, &pods.ip);
 	}
-	return false;
+	for (size_t i = 0; i < ARRAY_SIZE(addresses) && addresses[i] != NULL; i++) {
+		policy = find_denial(j, pod, false, (struct peer){ NULL, addresses[i], true }, 0);
+		if (policy == NULL)
+			break;
+	}
+	return policy;
 }
 
 void judge_policies_of_backend(struct judge *j, const struct value *ingress, const char *service)
 {
-	const struct value *pod, *policy;
+	const struct value *pod, *policy = NULL;
 
 	if (judge_list_in(j, "networkpolicies", metadata_namespace(j->a, ingress)) == NULL)
 		return;
 	pod = judge_find_backend(j, service);
-	/* A node always reaches its own pods. */
-	if (pod == NULL || value_count(judge_list(j, "nodes")) < 2 ||
-	    (rate_pod(j, pod, 0, &policy) == ADMITS_NODES && admits_a_node(j, pod)) ||
-	    policy == NULL)
-		return;
-	JUDGE(j, IngressWithoutBackend, WARNING, health_name_object(j->a, ingress),
-	      arena_printf(j->a,
-			   "the NetworkPolicy %s does not admit the nodes, so their proxies do not "
-			   "reach the pods of %s on other nodes",
-			   health_name_object(j->a, policy), service),
-	      "admit the addresses of the nodes with an ipBlock");
+	VALUE_FOR(node, judge_list(j, "nodes")) {
+		policy = find_denial_of_proxy(j, pod, node);
+		if (policy == NULL || !judge_may_search(j))
+			return;
+	}
+	if (policy != NULL)
+		JUDGE(j, IngressWithoutBackend, WARNING, health_name_object(j->a, ingress),
+		      arena_printf(
+			      j->a,
+			      "the NetworkPolicy %s does not admit the proxy to the pods of %s",
+			      health_name_object(j->a, policy), service),
+		      "admit the namespace kube-system with a namespaceSelector");
 }
 
 void judge_policies_of_exposed(struct judge *j, const struct value *service)

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The user of HAProxy: that of its package, or else nobody. For the agent's main thread. */
+/* The user of HAProxy: that of its package, or else one of its own. For the agent's main thread. */
 #ifndef AGENT_NETWORK_INGRESS_USER_H
 #define AGENT_NETWORK_INGRESS_USER_H
 
 #include <pwd.h>
 
-#define INGRESS_NOBODY_ID 65534
+/* Follows those of base/os/jail.h. Rules know HAProxy by its user, and many pods with hostNetwork run as nobody. */
+#define INGRESS_OWN_ID 65527
 
 struct ingress_user {
 	unsigned user_id, group_id;
@@ -16,7 +17,7 @@ static inline struct ingress_user ingress_find_user(void)
 	const struct passwd *user = getpwnam("haproxy");
 
 	if (user == NULL)
-		return (struct ingress_user){ INGRESS_NOBODY_ID, INGRESS_NOBODY_ID };
+		return (struct ingress_user){ INGRESS_OWN_ID, INGRESS_OWN_ID };
 	return (struct ingress_user){ user->pw_uid, user->pw_gid };
 }
 

@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/network/policy/policy_rows.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "base/closing.h"
 #include "base/os/file.h"
@@ -195,7 +194,7 @@ static void write_rules(struct policies *p)
 
 static void start_transaction(struct policies *p)
 {
-	if (p->busy || p->refuses || !p->dirty || !is_known(p))
+	if (p->busy || p->refuses || !p->dirty || !is_known(p) || p->rows.site.nodes == NULL)
 		return;
 	p->dirty = false;
 	buf_reset(&p->commands);
@@ -511,6 +510,16 @@ void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t http
 {
 	p->http_port = http;
 	p->https_port = https;
+}
+
+void policies_set_site(struct policies *p, const struct policy_site *site)
+{
+	const bool is_first = p->rows.site.nodes == NULL;
+
+	p->rows.site = *site;
+	on_rows_changed(p);
+	if (is_first)
+		schedule_transaction(p, 0);
 }
 
 void policies_set_listeners(struct policies *p, struct proxy_listeners listeners)

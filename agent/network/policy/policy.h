@@ -11,6 +11,7 @@
 #define AGENT_NETWORK_POLICY_POLICY_H
 
 #include "agent/network/nft.h"
+#include "agent/network/policy/policy_rows.h"
 #include "agent/pod/pod.h"
 #include "api/client/events.h"
 
@@ -23,6 +24,8 @@ struct policies *policies_open(struct loop *loop, struct client *client, struct 
 			       struct nft *nft, struct pod_network *pods, const char *dir, bool v6);
 /* The node's configured ports; 0 = none. Call it at once. */
 void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t https);
+/* Must be called whenever the nodes have changed. No rules are written before the first call. */
+void policies_set_site(struct policies *p, const struct policy_site *site);
 /* Where HAProxy listens. These ports lead to other pods, so egress rules apply to them. */
 struct proxy_listeners {
 	bool http, https, gateways;

@@ -271,6 +271,13 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 	row->local = true;
 }
 
+const struct value *policy_rows_namespace_labels(const struct policy_rows *r, const char *name)
+{
+	const struct policy_row *row = map_get(&r->rows[POLICY_NAMESPACES], BYTES_STR(name));
+
+	return row == NULL ? NULL : value_get(&row->v, "labels");
+}
+
 void policy_rows_deinit(struct policy_rows *r)
 {
 	for (size_t i = 0; i < POLICY_KINDS; i++) {

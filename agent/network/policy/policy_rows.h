@@ -6,7 +6,7 @@
 #ifndef AGENT_NETWORK_POLICY_POLICY_ROWS_H
 #define AGENT_NETWORK_POLICY_POLICY_ROWS_H
 
-#include "edge/services/services.h"
+#include "agent/network/node_rows.h"
 
 enum policy_kind { POLICY_POLICIES, POLICY_NAMESPACES, POLICY_PODS, POLICY_KINDS };
 
@@ -24,7 +24,16 @@ struct policy_row {
 	bool listed, seen; /* The API object exists. */
 };
 
+/* What rules need to know beside the rows. Pointers are borrowed. */
+struct policy_site {
+	const struct node_rows *nodes; /* NULL = not known yet. */
+	const char *node;              /* The name of this one. */
+	struct cidr services[2];       /* The ranges of cluster IPs, IPv4 first; len 0 = none. */
+	unsigned proxy_user;           /* That of HAProxy. */
+};
+
 struct policy_rows {
+	struct policy_site site;
 	struct map rows[POLICY_KINDS];
 	uint16_t ingress_ports[2]; /* At which HAProxy listens, for HTTP and HTTPS; 0 = none. */
 	bool has_gateways;
@@ -44,6 +53,8 @@ bool policy_rows_sweep(struct policy_rows *r, enum policy_kind kind);
  * be NULL. */
 void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *name, const char *uid,
 			   const struct value *pod, const struct ip *ips, size_t count);
+/* NULL: the namespace has none, or does not exist. */
+const struct value *policy_rows_namespace_labels(const struct policy_rows *r, const char *name);
 void policy_rows_deinit(struct policy_rows *r);
 
 /* ---- policy_rules.c ---- */

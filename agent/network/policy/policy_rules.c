@@ -4,12 +4,11 @@
  *
  *   forward  egress   source is a pod of this node isolated by a policy -> the pod's chain
  *            ingress  destination is such a pod                         -> the pod's chain
- *   input    proxy    like egress, for the ports of Ingress and Gateways
  *
  * A pod's chain accepts packets from the pod to itself, jumps to the chain of each of its policies,
  * and drops the rest. Lists of pods, networks and ports are sets, so that the size is linear in that of the policies. Each direction has its own base chain, since a packet must pass both.
  * Established connections are accepted. Packets between a pod and its own node are not forwarded
- * and thus always allowed, as the API requires. The exception is HAProxy, which leads to other pods.
+ * and thus always allowed, as the API requires. The exception is HAProxy (policy_proxy.c).
  * Service addresses are translated before (proxy_rules.c), so rules see addresses and ports of pods.
  *
  * Each IP family has its own table. A change rewrites the whole table in one transaction; it contains only policies that select a
@@ -17,9 +16,9 @@
  */
 #include <stdio.h>
 
-#include "agent/network/policy/policy_rows.h"
+#include "agent/network/policy/policy_proxy.h"
 #include "api/machinery/selector.h"
-#include "api/machinery/tripod/gateway_table.h"
+#include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "base/array.h"
 #include "base/ip.h"
 #include "base/limits.h"
@@ -38,8 +37,8 @@ static const struct {
 	const char *own, *peer;           /* The address to match for the pod and for its peers. */
 	const char *chain, *map;
 } words[] = {
-	[INGRESS] = { "Ingress", "ingress", "from", "daddr", "saddr", "in", "to_pod" },
-	[EGRESS] = { "Egress", "egress", "to", "saddr", "daddr", "out", "from_pod" },
+	[INGRESS] = { "Ingress", "ingress", "from", "daddr", "saddr", "in", POLICY_TO_POD },
+	[EGRESS] = { "Egress", "egress", "to", "saddr", "daddr", "out", POLICY_FROM_POD },
 };
 
 struct row_list {
@@ -74,6 +73,7 @@ struct writer {
 	struct arena a;
 	struct row_list pods;  /* Pods with an address, sorted by namespace. */
 	struct row_list local; /* Those of this node. */
+	struct policy_proxies proxies;
 	struct space *spaces;
 	struct policy *policies;
 	size_t space_count, policy_count, set_count, chain_count;
@@ -295,9 +295,58 @@ static bool has_room(struct writer *w)
 	return w->set_count < w->sets_max && spend_steps(w, ELEMENT_STEPS);
 }
 
-/* Blocks without exceptions share one set. */
+/* Networks of a rule, as cidr_merge leaves them. */
+struct block {
+	const struct cidr *networks, *holes;
+	size_t network_count, hole_count;
+};
+
+static bool block_has(const struct block *b, const struct ip *address)
+{
+	return cidr_list_has(b->networks, b->network_count, address) &&
+	       !cidr_list_has(b->holes, b->hole_count, address);
+}
+
+/* A block that admits a node, by its address or that of its tunnel, also admits its proxy. `admitted` may be NULL. */
+static void admit_proxies(struct writer *w, const struct block *b, bool *admitted)
+{
+	if (admitted == NULL || !spend_steps(w, w->proxies.count))
+		return;
+	for (size_t i = 0; i < w->proxies.count; i++) {
+		const struct policy_proxy *p = &w->proxies.items[i];
+
+		admitted[i] |= !block_has(b, &p->address) &&
+			       (block_has(b, &p->node) || block_has(b, &p->pods.ip));
+	}
+}
+
+static void match_proxies(struct writer *w, const bool *admitted, struct matches *out)
+{
+	scoped_buf elements = { 0 };
+	char text[IP_TEXT_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < w->proxies.count; i++)
+		count += admitted[i];
+	if (count == 0)
+		return;
+	if (count == w->proxies.count) {
+		add_match(out, arena_printf(&w->a, "%s saddr @" POLICY_PROXIES " ", w->ip));
+		return;
+	}
+	if (!has_room(w) || !spend_steps(w, count * ELEMENT_STEPS))
+		return;
+	for (size_t i = 0; i < w->proxies.count; i++)
+		if (admitted[i])
+			buf_printf(&elements, "%s%s", separator(&elements),
+				   ip_text(&w->proxies.items[i].address, text));
+	add_match(out, arena_printf(&w->a, "%s saddr @s%zu ", w->ip,
+				    write_set(w, w->type, false, &elements)));
+}
+
+/* Blocks without exceptions share one set. `proxies`: as for admit_proxies. */
 static void match_blocks(struct writer *w, const struct value *peers, const char *side,
-			 struct matches *out)
+			 bool *proxies, struct matches *out)
 {
 	struct cidr *whole = arena_alloc(&w->a, (value_count(peers) + 1) * sizeof(*whole));
 	size_t whole_count = 0;
@@ -316,18 +365,20 @@ static void match_blocks(struct writer *w, const struct value *peers, const char
 		count = cidr_merge(holes, count);
 		if (count == 0)
 			whole[whole_count++] = network;
-		else if (holes[0].bits > 0 && has_room(w))
-			add_match(out, arena_printf(&w->a, "%s%s",
-						    network.bits == 0 ? ""
-								      : match_networks(w, side, "",
-										       &network, 1),
-						    match_networks(w, side, "!= ", holes, count)));
+		if (count == 0 || holes[0].bits == 0 || !has_room(w))
+			continue;
+		add_match(out,
+			  arena_printf(&w->a, "%s%s",
+				       network.bits == 0 ? ""
+							 : match_networks(w, side, "", &network, 1),
+				       match_networks(w, side, "!= ", holes, count)));
+		admit_proxies(w, &(struct block){ &network, holes, 1, count }, proxies);
 	}
 	whole_count = cidr_merge(whole, whole_count);
-	if (whole_count > 0)
-		add_match(out, whole[0].bits == 0
-				       ? ""
-				       : match_networks(w, side, "", whole, whole_count));
+	if (whole_count == 0)
+		return;
+	add_match(out, whole[0].bits == 0 ? "" : match_networks(w, side, "", whole, whole_count));
+	admit_proxies(w, &(struct block){ whole, .network_count = whole_count }, proxies);
 }
 
 static enum protocol read_protocol(const struct value *port)
@@ -444,25 +495,29 @@ static bool has_block(const struct value *peers)
 	return false;
 }
 
-static bool has_proxy(const struct writer *w)
+/* Adds the matches of an ingress rule for its blocks and for the proxies. */
+static void match_other_sources(struct writer *w, const struct value *peers, bool selects_proxy,
+				struct matches *out)
 {
-	const struct policy_rows *r = w->rows;
+	scoped_free bool *admitted = NULL;
 
-	return r->ingress_ports[0] != 0 || r->ingress_ports[1] != 0 || r->has_gateways;
+	if (!selects_proxy && !has_block(peers))
+		return;
+	admitted = mem_alloc(w->proxies.count + 1);
+	memset(admitted, selects_proxy, w->proxies.count);
+	match_blocks(w, peers, words[INGRESS].peer, admitted, out);
+	match_proxies(w, admitted, out);
 }
 
-/* HAProxy counts as a pod of kube-system without labels, since k3s runs its Ingress controller there. */
-static bool selects_proxy(struct writer *w, const struct policy_row *policy,
-			  const struct value *list)
+static void write_rule_to_proxy(struct writer *w, const struct value *ports,
+				const struct matches *allowed)
 {
-	struct peer *peers = arena_alloc(&w->a, (value_count(list) + 1) * sizeof(*peers));
-	const size_t count = read_peers(w, list, peers);
-
-	for (size_t i = 0; i < count; i++)
-		if (includes_namespace(w, policy, &peers[i], "kube-system") &&
-		    selector_match_labels(peers[i].pods, NULL))
-			return true;
-	return false;
+	for (size_t i = 0; i < allowed->count; i++)
+		buf_printf(&w->policy_chains, "%sjump " POLICY_TO_PROXY "\n", allowed->items[i]);
+	for (int https = 0; https < 2; https++)
+		if (w->rows->ingress_ports[https] != 0 && proxy_pod_has_port(ports, https))
+			buf_printf(&w->policy_chains, "tcp dport %u jump " POLICY_TO_PROXY "\n",
+				   w->rows->ingress_ports[https]);
 }
 
 static void write_rule(struct writer *w, const struct policy_row *policy, enum direction d,
@@ -474,26 +529,33 @@ static void write_rule(struct writer *w, const struct policy_row *policy, enum d
 	const struct row_list *destinations = d == INGRESS      ? &w->local
 					      : has_block(list) ? &w->pods
 								: &pods;
+	const bool selects_proxy = policy_proxy_is_selected(w->rows, policy->ns, list),
+		   leads_to_proxy = d == EGRESS && selects_proxy && policy_proxy_runs(w->rows);
 	const char *port_texts[2 * PROTOCOL_COUNT];
 	struct matches peers = { .items = arena_alloc(&w->a,
-						      (value_count(list) + 1) * sizeof(char *)) },
+						      (value_count(list) + 2) * sizeof(char *)) },
 		       allowed = { .items = port_texts };
 
 	if (value_count(list) == 0)
 		add_match(&peers, "");
 	else if (pods.count > 0)
 		add_match(&peers, match_pods(w, &pods, words[d].peer));
-	if (d == EGRESS && has_proxy(w) && selects_proxy(w, policy, list))
-		add_match(&peers, "fib daddr type local ");
-	match_blocks(w, list, words[d].peer, &peers);
+	if (d == INGRESS)
+		match_other_sources(w, list, selects_proxy, &peers);
+	else
+		match_blocks(w, list, words[d].peer, NULL, &peers);
 	if (value_count(ports) == 0)
 		add_match(&allowed, "");
-	for (int p = 0; p < PROTOCOL_COUNT && value_count(ports) > 0 && peers.count > 0; p++)
+	if (peers.count == 0 && !leads_to_proxy)
+		return;
+	for (int p = 0; p < PROTOCOL_COUNT && value_count(ports) > 0; p++)
 		match_ports(w, ports, (enum protocol)p, destinations, &allowed);
 	for (size_t i = 0; i < peers.count; i++)
 		for (size_t k = 0; k < allowed.count; k++)
 			buf_printf(&w->policy_chains, "%s%saccept\n", peers.items[i],
 				   allowed.items[k]);
+	if (leads_to_proxy)
+		write_rule_to_proxy(w, ports, &allowed);
 }
 
 /* The kernel's time to create sets grows with the square of their number. */
@@ -591,25 +653,6 @@ static void write_base_chain(struct writer *w, enum direction d, const char *nam
 		   name, priority, w->v6 ? DISCOVERY : "", w->ip, words[d].own, words[d].map);
 }
 
-static void write_proxy_chain(struct writer *w, struct buf *out)
-{
-	const uint16_t *ports = w->rows->ingress_ports;
-
-	if (w->maps[EGRESS].len == 0 || !has_proxy(w))
-		return;
-	buf_add_str(out, "chain proxy {\ntype filter hook input priority -4; policy accept;\n"
-			 "ct state established,related accept\n");
-	for (size_t i = 0; i < ARRAY_SIZE(w->rows->ingress_ports); i++)
-		if (ports[i] != 0)
-			buf_printf(out, "tcp dport %u %s saddr vmap @%s\n", ports[i], w->ip,
-				   words[EGRESS].map);
-	if (w->rows->has_gateways)
-		buf_printf(out, "tcp dport %d-%d %s saddr vmap @%s\n", GATEWAY_PROXY_PORT_FIRST,
-			   GATEWAY_PROXY_PORT_FIRST + GATEWAY_PROXY_PORTS - 1, w->ip,
-			   words[EGRESS].map);
-	buf_add_str(out, "}\n");
-}
-
 void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut)
 {
 	struct writer w = { .rows = r,
@@ -617,9 +660,12 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct 
 			    .v6 = v6,
 			    .ip = v6 ? "ip6" : "ip",
 			    .type = v6 ? "ipv6_addr" : "ipv4_addr" };
+	scoped_buf source = { 0 };
 	struct row_list policies;
+	bool ingress, egress;
 
 	arena_init(&w.a, 65536);
+	w.proxies = policy_proxies_list(&w.a, r, v6);
 	policies = sort_rows(&w.a, &r->rows[POLICY_POLICIES]);
 	w.policies = arena_zalloc(&w.a, (policies.count + 1) * sizeof(*w.policies));
 	for (size_t i = 0; i < policies.count; i++)
@@ -631,16 +677,21 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct 
 		for (int d = INGRESS; d <= EGRESS; d++)
 			write_pod(&w, (enum direction)d, w.local.items[i]);
 	}
+	ingress = w.maps[INGRESS].len > 0;
+	egress = w.maps[EGRESS].len > 0;
+	policy_proxies_write_source(&w.proxies, &source);
 	/* Adds the table first, so that deleting it cannot fail. */
 	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\n", w.ip, w.ip);
-	if (w.chains.len > 0) {
+	if (w.chains.len > 0 || source.len > 0) {
 		buf_printf(out, "table %s " TABLE " {\n", w.ip);
 		buf_add(out, w.sets.data, w.sets.len);
+		policy_proxies_write_peers(&w.proxies, ingress, egress, out);
 		buf_add(out, w.policy_chains.data, w.policy_chains.len);
 		buf_add(out, w.chains.data, w.chains.len);
 		write_base_chain(&w, EGRESS, "egress", -4, out);
 		write_base_chain(&w, INGRESS, "ingress", -3, out);
-		write_proxy_chain(&w, out);
+		buf_add(out, source.data, source.len);
+		policy_proxies_write_hooks(&w.proxies, ingress, egress, out);
 		buf_add_str(out, "}\n");
 	}
 	buf_deinit(&w.sets);

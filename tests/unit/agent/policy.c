@@ -440,9 +440,110 @@ TEST(policy, the_proxy_counts_as_a_pod_of_kube_system)
 		put(&r, POLICY_POLICIES,
 		    arena_printf(&a, POLICY("'egress':[{'to':[{%s}],'ports':[{'port':80}]}]"),
 				 peers[i].peer));
-		CHECK_INT(strstr(rules_of(&r, &a), "fib daddr type local tcp dport 80 accept") !=
-				  NULL,
+		CHECK_INT(strstr(rules_of(&r, &a), "tcp dport 80 jump to_proxy") != NULL,
 			  peers[i].allows);
 	}
 	policy_rows_deinit(&r);
+}
+
+/* ---- the proxy ---- */
+
+/* n1 is this node. n3 is of the previous release. */
+static void add_nodes(struct policy_rows *r, struct node_rows *nodes)
+{
+	scoped_arena a = { 0 };
+
+	for (int n = 1; n <= 3; n++) {
+		const struct value v = proxy_world_json(
+			&a,
+			arena_printf(&a,
+				     "{'metadata':{'name':'n%d'},'spec':{'podCIDR':'10.%d.1.0/24'},"
+				     "'status':{'declaredFeatures':['%s'],'addresses':[{'type':"
+				     "'InternalIP','address':'192.0.2.%d'}]}}",
+				     n, n, n == 3 ? "TripodAgent" : "TripodProxyPod", n));
+
+		(void)node_rows_put(nodes, &v);
+	}
+	r->site = (struct policy_site){ nodes, "n1", .proxy_user = 7 };
+	r->ingress_ports[0] = 81;
+	put(r, POLICY_NAMESPACES,
+	    "{'metadata':{'name':'kube-system','labels':{'kubernetes.io/"
+	    "metadata.name':'kube-system'}}}");
+}
+
+#define FROM(peer) POLICY("'podSelector':{},'ingress':[{'from':[{" peer "}]}]")
+#define TO(peer, rest)                                                                             \
+	POLICY("'podSelector':{},'policyTypes':['Egress'],'egress':[{'to':[{" peer "}]" rest "}]")
+#define SPACE(name)   "'namespaceSelector':{'matchLabels':{'kubernetes.io/metadata.name':'" name "'}}"
+#define LABEL(key, v) ",'podSelector':{'matchLabels':{'" key "':'" v "'}}"
+#define ALL_PROXIES   "in_policy0 { ip saddr @proxies accept }"
+#define NO_PROXY      "in_policy0 { }"
+
+TEST(policy, the_proxy_is_a_pod)
+{
+	static const char *const table[][2] = {
+		{ FROM(SPACE("kube-system")), ALL_PROXIES },
+		{ FROM(SPACE("kube-system") LABEL("app.kubernetes.io/name", "traefik")),
+		  ALL_PROXIES },
+		{ FROM(SPACE("ingress-nginx") LABEL("app.kubernetes.io/component", "controller")),
+		  ALL_PROXIES },
+		{ FROM(SPACE("traefik")), ALL_PROXIES },
+		{ FROM(SPACE("kube-system") LABEL("k8s-app", "kube-dns")), NO_PROXY },
+		{ FROM(SPACE("monitoring")), NO_PROXY },
+		{ FROM("'podSelector':{'matchLabels':{'app':'traefik'}}"), NO_PROXY },
+		{ FROM("'namespaceSelector':{'matchExpressions':[{'key':'kubernetes.io/"
+		       "metadata.name',"
+		       "'operator':'NotIn','values':['kube-system']}]}" LABEL("app", "traefik")),
+		  NO_PROXY },
+		/* Addresses of nodes and of tunnels. */
+		{ FROM("'ipBlock':{'cidr':'192.0.2.0/24'}"),
+		  "{ ip saddr 192.0.2.0/24 accept ip saddr @proxies accept }" },
+		{ FROM("'ipBlock':{'cidr':'192.0.2.0/24','except':['192.0.2.2/32']}"),
+		  "elements = { 10.1.1.1, 10.3.1.1 }" },
+		{ FROM("'ipBlock':{'cidr':'10.2.1.0/32'}"), "elements = { 10.2.1.1 }" },
+		{ FROM("'ipBlock':{'cidr':'10.0.0.0/8'}"), "{ ip saddr 10.0.0.0/8 accept }" },
+		{ FROM("'ipBlock':{'cidr':'198.51.100.0/24'}"),
+		  "{ ip saddr 198.51.100.0/24 accept }" },
+		/* Egress. */
+		{ TO(SPACE("kube-system"), ""), "out_policy0 { jump to_proxy }" },
+		{ TO(SPACE("kube-system"), ""), "tcp dport 81 ip daddr @nodes accept }" },
+		{ TO(SPACE("traefik"), ",'ports':[{'port':'web'}]"),
+		  "out_policy0 { tcp dport 81 jump to_proxy }" },
+		{ TO(SPACE("kube-system"), ",'ports':[{'port':80,'protocol':'UDP'}]"),
+		  "out_policy0 { udp dport 80 jump to_proxy }" },
+		{ TO(SPACE("monitoring"), ""), "out_policy0 { }" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		struct node_rows nodes = { 0 };
+		scoped_arena a = { 0 };
+		struct policy_rows r;
+		const char *text;
+
+		world(&r);
+		add_nodes(&r, &nodes);
+		put(&r, POLICY_POLICIES, table[i][0]);
+		text = rules_of(&r, &a);
+		if (strstr(text, table[i][1]) == NULL)
+			test_fail(__FILE__, __LINE__, "%zu: no '%s' in %s", i, table[i][1], text);
+		policy_rows_deinit(&r);
+		node_rows_deinit(&nodes);
+	}
+}
+
+TEST(policy, the_proxy_has_its_address_only_towards_nodes_that_know_it)
+{
+	struct node_rows nodes = { 0 };
+	struct policy_rows r = { 0 };
+	scoped_arena a = { 0 };
+	const char *text;
+
+	add_nodes(&r, &nodes);
+	text = rules_of(&r, &a);
+	CHECK(strstr(text, "elements = { 10.1.1.0/24, 10.2.1.0/24 }") != NULL);
+	CHECK(strstr(text, "meta skuid 7 ip daddr @pod_ranges snat to 10.1.1.1") != NULL);
+	r.ingress_ports[0] = 0;
+	CHECK_STR(rules_of(&r, &a), "add table ip tripod_policy delete table ip tripod_policy ");
+	policy_rows_deinit(&r);
+	node_rows_deinit(&nodes);
 }

@@ -357,7 +357,13 @@ static const struct health_case services[] = {
 	{ OBJECTS(BACKEND("web") POLICY("from: [{podSelector: {}}]")) PROBED("tcp", "timeout"),
 	  "" },
 	{ OBJECTS(TWO_NODES TO_X BACKEND("web") POLICY("from: [{podSelector: {}}]")),
-	  "warning Ingress s/i", "ipBlock" },
+	  "warning Ingress s/i", "kube-system" },
+	{ OBJECTS(A_NODE TO_X BACKEND("web") POLICY("from: [{podSelector: {}}]")),
+	  "warning Ingress s/i", "kube-system" },
+	{ OBJECTS(TWO_NODES TO_X BACKEND("web") POLICY(
+		  "from: [{namespaceSelector: {matchLabels: {name: ingress-nginx}}, podSelector: "
+		  "{matchLabels: {app.kubernetes.io/name: ingress-nginx}}}]")),
+	  "" },
 	{ OBJECTS(TWO_NODES TO_X BACKEND("web") POLICY("from: [{ipBlock: {}}]")), "" },
 	{ OBJECTS("pods: [], endpointslices: [], services: [{" META(OLD) "}]"),
 	  "warning Service s/x", "neither" },
