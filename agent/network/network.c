@@ -694,6 +694,8 @@ static void open_reach(struct network *n)
 				       .nodes = &n->nodes,
 				       .services = &n->services,
 				       .external_network = n->config.cni == CNI_MODE_EXTERNAL,
+				       .uses_wireguard = network_keys_backend(n->config.keys) ==
+							 NETWORK_WIREGUARD,
 				       .on_change = on_avoided,
 				       .on_silent_node = on_silent_node,
 				       .data = n };

@@ -385,6 +385,7 @@ static struct watched *adopt_peer(struct reach *r, const struct peer *peer, stru
 	free(w->name);
 	w->peer = *peer;
 	w->peer.node = w->name = mem_strdup(peer->node);
+	w->decision.uses_wireguard = r->config.uses_wireguard && !peer->is_machine;
 	reachability_set_suspected(&w->decision, peer->suspected, loop_now_ms(r->config.loop));
 	apply_decision(w);
 	return w;

@@ -22,6 +22,7 @@ struct reach_config {
 	/* A provider may ignore podCIDRs. Pods then share the fate of their node's address,
 	 * while the masters suspect that node. */
 	bool external_network;
+	bool uses_wireguard; /* For the pods' traffic. */
 	/* The avoided addresses of `services` have changed. Not called inside other functions. */
 	void (*on_change)(void *data);
 	void (*on_silent_node)(void *data, const char *node); /* As in struct network_config. */

@@ -115,6 +115,11 @@ static uint64_t choose_pause_ms(const struct reachability *r)
 	}
 }
 
+static uint64_t choose_patience_ms(const struct reachability *r)
+{
+	return r->uses_wireguard && !r->suspected ? REACH_HANDSHAKES_MS : REACH_LOST_MS;
+}
+
 static void advance_state(struct reachability *r, uint64_t now_ms)
 {
 	switch (r->state) {
@@ -131,7 +136,7 @@ static void advance_state(struct reachability *r, uint64_t now_ms)
 			become_quiet(r, now_ms);
 		break;
 	case REACH_AVOIDED:
-		if (r->missed < REACH_LOST_MS / AVOIDED_MS)
+		if (r->missed < choose_patience_ms(r) / AVOIDED_MS)
 			break;
 		r->hold_ms = backoff_next(r->hold_ms, HOLD_FIRST_MS, HOLD_LONGEST_MS);
 		r->held_until_ms = now_ms + r->hold_ms;

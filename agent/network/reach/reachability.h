@@ -20,7 +20,12 @@
 
 /* After a packet to a peer, or from it, the kernel reports no other one for this long. */
 #define REACH_SAMPLE_MS 100
-#define REACH_LOST_MS   6000 /* Longer than the 5 s after which WireGuard repeats a handshake. */
+#define REACH_LOST_MS   6000
+/*
+ * WireGuard passes nothing while it lacks a session, and repeats its handshake after 5 to 5.3 s. With
+ * 5 % loss in each direction, one in 100 series fails twice, and one in 100,000 five times.
+ */
+#define REACH_HANDSHAKES_MS 22000
 
 enum reach_state { REACH_QUIET, REACH_EXPECTING, REACH_AVOIDED, REACH_LOST };
 /* Whether probes pass. Doubtful: a firewall may drop them. */
@@ -37,6 +42,8 @@ struct reachability {
 	uint64_t hold_ms, held_until_ms; /* How long LOST lasts without the masters' suspicion. */
 	enum reach_probing probing;
 	bool suspected; /* By the masters. */
+	/* The caller sets it. Such a peer is lost after REACH_HANDSHAKES_MS, unless it is suspected. */
+	bool uses_wireguard;
 };
 
 struct reach_actions {

@@ -217,6 +217,34 @@ TEST(reachability, one_unanswered_packet_is_enough)
 	}
 }
 
+/* Each lost handshake keeps the path closed for another 5.3 s. */
+TEST(reachability, four_lost_handshakes_lose_no_peer_and_delay_no_reset_of_a_dead_one)
+{
+	static const struct {
+		uint64_t silence_ms;
+		bool suspected;
+		uint64_t lost_after_ms; /* Since the avoidance; 0 = never. */
+	} cases[] = {
+		{ 2 * 5334, false, 0 },
+		{ 4 * 5334, false, 0 },
+		{ 60000, false, REACH_HANDSHAKES_MS },
+		{ 60000, true, REACH_LOST_MS },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_free struct world *w = make_world(i);
+
+		w->r.uses_wireguard = true;
+		w->packet_gap_ms = 50;
+		w->down_ms = w->now_ms;
+		w->up_ms = w->down_ms + cases[i].silence_ms;
+		run_for(w, 2000);
+		reachability_set_suspected(&w->r, cases[i].suspected, w->now_ms);
+		run_for(w, 30000);
+		CHECK_INT(w->lost_ms != 0 ? w->lost_ms - w->avoided_ms : 0, cases[i].lost_after_ms);
+	}
+}
+
 TEST(reachability, a_peer_that_never_answered_is_avoided)
 {
 	scoped_free struct world *w = make_world(0);
