@@ -273,6 +273,14 @@ static void on_ca(void *data)
 	a->config.on_ca(a->config.data);
 }
 
+static void on_token_keys(void *data)
+{
+	struct agent *a = data;
+
+	if (a->machine != NULL && !a->closing.has_begun)
+		machine_renew_tokens(a->machine);
+}
+
 static void on_order(void *data, uint64_t id)
 {
 	struct agent *a = data;
@@ -306,6 +314,7 @@ static struct err *open_session(struct agent *a)
 						.ca = c->ca,
 						.on_change = on_session_change,
 						.on_ca = on_ca,
+						.on_token_keys = on_token_keys,
 						.on_order = c->on_order != NULL ? on_order : NULL,
 						.on_settings = on_settings,
 						.on_barrier = on_barrier,

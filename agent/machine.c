@@ -904,6 +904,11 @@ void machine_reconfigure(struct machine *m, const struct config_agent *keys)
 		clock_timer_start(&m->collect, 0);
 }
 
+void machine_renew_tokens(struct machine *m)
+{
+	volumes_renew_tokens(m->volumes);
+}
+
 void machine_set_node(struct machine *m, const struct value *node)
 {
 	preflight_read_pod_ranges(node, m->pod_ranges);

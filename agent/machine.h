@@ -67,6 +67,7 @@ bool machine_is_obstructed(const struct machine *m);
 const char *machine_runtime_version(const struct machine *m); /* "runc://1.1.5" */
 /* The masters' virtual IPs, which no Service may take over; "" = none. */
 void machine_set_virtual_ips(struct machine *m, const char *ip, const char *other);
+void machine_renew_tokens(struct machine *m); /* Of all pods. */
 void machine_set_connected(struct machine *m, bool has_master);
 size_t machine_pods(const struct machine *m);
 bool machine_is_dns_endpoint(const struct machine *m);

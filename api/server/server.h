@@ -23,8 +23,9 @@ struct orders_handler;
 /* The keys of the cluster that this master uses; 0 = not known yet. */
 struct server_keys {
 	_Atomic int64_t generation;
-	_Atomic uint64_t ca;  /* The CA file, as in tripod.v1.ClusterView. */
-	_Atomic uint64_t cas; /* The files of all CAs, as in tripod.v1.MemberStatus. */
+	_Atomic uint64_t ca;         /* The CA file, as in tripod.v1.ClusterView. */
+	_Atomic uint64_t token_keys; /* Likewise. */
+	_Atomic uint64_t cas;        /* The files of all CAs, as in tripod.v1.MemberStatus. */
 };
 struct api_server_config {
 	struct store *store;

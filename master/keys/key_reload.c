@@ -40,6 +40,7 @@ static struct err *use_keys(struct master_keys *k, int64_t generation)
 	TRY(watch_old_certificates(c->pki, KEYS_API_CA, c->old_certificates));
 	TRY(watch_old_certificates(c->pki, KEYS_ETCD_CA, c->old_etcd_certificates));
 	atomic_store(&k->in_use.ca, ca_file_id(BYTES_STR(keys.ca[KEYS_API_CA].certs)));
+	atomic_store(&k->in_use.token_keys, ca_file_id(BYTES_STR(keys.sa_public)));
 	atomic_store(&k->in_use.cas, cluster_keys_cas_id(&keys));
 	atomic_store(&k->in_use.generation, generation);
 	return NULL;

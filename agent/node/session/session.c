@@ -253,6 +253,17 @@ static void follow_ca(struct session *s, uint64_t ca)
 	s->on_ca(s->data);
 }
 
+static void follow_token_keys(struct session *s, uint64_t keys)
+{
+	const uint64_t before = s->token_keys;
+
+	if (keys == 0 || keys == before)
+		return;
+	s->token_keys = keys;
+	if (before != 0 && s->on_token_keys != NULL)
+		s->on_token_keys(s->data);
+}
+
 /* A master without a leader may have old settings. */
 static void follow_settings(struct session *s, const Tripod__V1__ClusterView *view)
 {
@@ -274,6 +285,7 @@ static bool update_view(struct session *s, const Tripod__V1__ClusterView *view)
 	if (s->tunnels != NULL)
 		tunnel_client_set_masters(s->tunnels, view);
 	follow_ca(s, view->ca);
+	follow_token_keys(s, view->token_keys);
 	follow_settings(s, view);
 	if (strcmp(s->cluster, view->cluster) != 0)
 		set_text(&s->cluster, view->cluster);
@@ -653,6 +665,7 @@ struct err *session_open(const struct session_config *config, struct session **r
 	s->on_order = config->on_order;
 	s->on_barrier = config->on_barrier;
 	s->on_settings = config->on_settings;
+	s->on_token_keys = config->on_token_keys;
 	s->data = config->data;
 	link_grpc_init(&s->grpc, config->tls);
 	s->links = config->links != NULL ? config->links : &s->grpc.maker;

@@ -47,6 +47,8 @@ struct session_config {
 	 */
 	const _Atomic uint64_t *ca;
 	void (*on_ca)(void *data);
+	/* Called when the keys that sign tokens have changed. May be NULL. */
+	void (*on_token_keys)(void *data);
 	/* Called for each heartbeat while the node has an open order. May be NULL. */
 	void (*on_order)(void *data, uint64_t id);
 	/* Gets the members of each tripod.v1.Barrier. May be NULL. */

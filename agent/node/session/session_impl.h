@@ -56,6 +56,8 @@ struct session {
 	void (*on_ca)(void *data);
 	uint64_t wanted_ca;   /* For which on_ca was called last, */
 	uint64_t ca_asked_ms; /* and when. */
+	void (*on_token_keys)(void *data);
+	uint64_t token_keys;
 	void *data;
 	struct sm sm;
 	/* Watches that the master ends are not logged until then. */

@@ -48,6 +48,8 @@ struct volumes_config {
 struct pod_volumes *volumes_open(const struct volumes_config *config);
 /* The Node object, copied; PersistentVolumes can require labels of it. */
 void volumes_set_node(struct pod_volumes *v, const struct value *node);
+/* Requests new tokens for all pods, since the key of the present ones may be dropped soon. */
+void volumes_renew_tokens(struct pod_volumes *v);
 /* How full the claims of running pods were at most half a minute ago. u is borrowed for the call. */
 void volumes_each_usage(const struct pod_volumes *v,
 			void (*fn)(void *data, const struct volume_usage *u), void *data);

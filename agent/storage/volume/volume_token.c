@@ -271,6 +271,12 @@ static void request_token(struct token *t)
 	client_call(t->all->client, &t->call);
 }
 
+void volume_tokens_make_due(struct volume_tokens *t)
+{
+	for (size_t i = 0; i < t->count; i++)
+		renew_after(t->items[i], 0);
+}
+
 void volume_tokens_fetch(struct volume_tokens *t)
 {
 	for (size_t i = 0; i < t->count; i++) {

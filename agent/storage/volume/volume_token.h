@@ -20,6 +20,7 @@ void volume_tokens_free(struct volume_tokens *t); /* Must not be busy. Accepts N
  * parameters are kept. Must not be busy. */
 void volume_tokens_plan(struct volume_tokens *t, const struct value *pod,
 			const struct volume_plan *plan);
+void volume_tokens_make_due(struct volume_tokens *t);
 /* Requests tokens that are missing or due for renewal. */
 void volume_tokens_fetch(struct volume_tokens *t);
 bool volume_tokens_busy(const struct volume_tokens *t);

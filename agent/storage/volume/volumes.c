@@ -748,6 +748,15 @@ void volumes_set_node(struct pod_volumes *base, const struct value *node)
 	v->node = value_copy_deep(&v->node_arena, node);
 }
 
+void volumes_renew_tokens(struct pod_volumes *base)
+{
+	MAP_FOR(struct volume_pod, p, &volumes_of(base)->pods) {
+		volume_tokens_make_due(p->tokens);
+		if (p->teardown == NULL)
+			loop_timer_start(&p->token_check, 0);
+	}
+}
+
 static void on_close(struct loop_post *post)
 {
 	struct volumes *v = container_of(post, struct volumes, close_post);

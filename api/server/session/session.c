@@ -72,7 +72,10 @@ static void fill_view(const struct session *s, const struct store_status *st,
 	view->leader_contact = st->caught_up && !hangs_beside_others(st) &&
 			       session_table_keeps(s->server->config.sessions, st->ready,
 						   loop_now_ms(s->call->loop));
-	view->ca = s->server->config.keys == NULL ? 0 : atomic_load(&s->server->config.keys->ca);
+	if (s->server->config.keys != NULL) {
+		view->ca = atomic_load(&s->server->config.keys->ca);
+		view->token_keys = atomic_load(&s->server->config.keys->token_keys);
+	}
 	view->master = list;
 	for (size_t i = 0; i < st->member_count; i++)
 		if (!st->members[i].witness)
