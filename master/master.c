@@ -424,6 +424,7 @@ static struct err *open_servers(struct master *m)
 	const struct master_servers_config config = { .config = &m->config,
 						      .certificates = &m->certificates,
 						      .store = m->store,
+						      .vault = &m->vault,
 						      .auth = m->auth,
 						      .sessions = m->sessions,
 						      .kinds = m->kinds,

@@ -106,7 +106,8 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 	struct api_server_config api = get_common_config(c);
 	struct etcd_server_config etcd = { .store = c->store,
 					   .tls = c->certificates->tls[CERTIFICATE_ETCD],
-					   .registry_read_only = !c->config->store_only,
+					   .is_guarded = !c->config->store_only,
+					   .vault = c->vault,
 					   .on_client = on_etcd_client,
 					   .data = c->old_etcd_certificates };
 

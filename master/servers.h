@@ -21,6 +21,7 @@ struct master_servers_config {
 	const struct config *config;
 	struct master_certificates *certificates;
 	struct store *store;
+	const struct vault *vault;
 	struct api_auth *auth;
 	struct session_table *sessions;
 	struct custom_kinds *kinds;

@@ -286,6 +286,7 @@ store_libstore_a_SOURCES += \
 	store/etcd/etcd_cluster.c \
 	store/etcd/etcd_convert.c store/etcd/etcd_convert.h \
 	store/etcd/etcd_error.c store/etcd/etcd_error.h \
+	store/etcd/etcd_guard.c store/etcd/etcd_guard.h \
 	store/etcd/etcd_http.c \
 	store/etcd/etcd_kv.c \
 	store/etcd/etcd_lease.c \
@@ -313,6 +314,7 @@ tests_unit_store_check_etcd_server_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS
 tests_unit_store_check_etcd_server_SOURCES = \
 	tests/unit/store/etcd_fixture.c \
 	tests/unit/store/etcd_fixture.h \
+	tests/unit/store/etcd_guard.c \
 	tests/unit/store/etcd_server.c \
 	tests/unit/store/etcd_single.c \
 	tests/unit/store/etcd_single.h \

@@ -12,6 +12,7 @@
 #include "daemon/client/terminal.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "store/database/backup.h"
+#include "store/encryption/root_key.h"
 
 #define READ_MS       30000
 #define SILENCE_MS    600000 /* A master copies its database before it sends the first byte. */
@@ -49,6 +50,9 @@ static struct err *download_from(struct request_target to, enum download_source 
 struct err *download_snapshot(struct masters *m, enum download_source from, const char *path,
 			      int fd)
 {
+	char proof[ROOT_KEY_PROOF_BYTES];
+	/* Only a master whose Secrets are not encrypted asks for it. */
+	scoped_err struct err *no_proof = root_key_proof(m->pki, proof);
 	struct err *e = NULL;
 
 	for (size_t i = 0; i < m->count && (i == 0 || e != NULL); i++) {
@@ -59,6 +63,7 @@ struct err *download_snapshot(struct masters *m, enum download_source from, cons
 		if (ftruncate(fd, 0) != 0 || lseek(fd, 0, SEEK_SET) != 0)
 			return err_errno(errno, "cannot write '%s'", path);
 		TRY(masters_target(m, MASTERS_ETCD, m->addresses[i], &to));
+		to.bearer = no_proof == NULL ? proof : NULL;
 		e = err_wrap(download_from(to, from, fd), "%s", to.address.text)
 			    ?: backup_check(path);
 	}

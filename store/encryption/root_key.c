@@ -32,6 +32,16 @@ struct err *root_key_read(const char *pki, struct aead_key *ret)
 	return NULL;
 }
 
+struct err *root_key_proof(const char *pki, char ret[ROOT_KEY_PROOF_BYTES])
+{
+	struct aead_key root, proof;
+
+	TRY(root_key_read(pki, &root));
+	proof = aead_derive(aead_key_bytes(&root), "proof of possession", BYTES(NULL, 0));
+	hex_encode(proof.bytes, sizeof(proof.bytes), ret);
+	return NULL;
+}
+
 struct err *root_keys_read_former(const char *pki, struct buf *out)
 {
 	scoped_free char *path = mem_printf("%s/" ROOT_KEYS_FORMER_FILE, pki);

@@ -11,9 +11,6 @@
  */
 #include "store/etcd/etcd_convert.h"
 
-static const char registry[] = "/registry/";
-static const char registry_end[] = "/registry0"; /* The prefix with its last byte incremented. */
-
 static ProtobufCBinaryData no_bytes;
 
 struct err *etcd_convert_range(const Etcdserverpb__RangeRequest *request, Tripod__Log__Range *ret)
@@ -177,45 +174,9 @@ struct err *etcd_convert_txn(const Etcdserverpb__TxnRequest *request, size_t ops
 			      &ret->failure);
 }
 
-/* Whether the half-open ranges [key, end) and [/registry/, /registry0) overlap. */
-bool etcd_touches_registry(struct bytes key, struct bytes range_end)
-{
-	if (range_end.len == 0)
-		return bytes_has_prefix(key, BYTES_STR(registry));
-	if (bytes_cmp(key, BYTES_STR(registry_end)) >= 0)
-		return false;
-	if (range_end.len == 1 && range_end.data[0] == 0)
-		return true;
-	return bytes_cmp(range_end, BYTES_STR(registry)) > 0;
-}
-
 static struct bytes view_bytes(ProtobufCBinaryData data)
 {
 	return BYTES(data.data, data.len);
-}
-
-static bool branch_writes_registry(Tripod__Log__Op *const *ops, size_t n)
-{
-	for (size_t i = 0; i < n; i++) {
-		const Tripod__Log__Op *op = ops[i];
-
-		if (op->op_case == TRIPOD__LOG__OP__OP_PUT &&
-		    etcd_touches_registry(view_bytes(op->put->key), BYTES(NULL, 0)))
-			return true;
-		if (op->op_case == TRIPOD__LOG__OP__OP_DELETE_RANGE &&
-		    etcd_touches_registry(view_bytes(op->delete_range->key),
-					  view_bytes(op->delete_range->range_end)))
-			return true;
-		if (op->op_case == TRIPOD__LOG__OP__OP_TXN && etcd_txn_writes_registry(op->txn))
-			return true;
-	}
-	return false;
-}
-
-bool etcd_txn_writes_registry(const Tripod__Log__Txn *txn)
-{
-	return branch_writes_registry(txn->success, txn->n_success) ||
-	       branch_writes_registry(txn->failure, txn->n_failure);
 }
 
 bool etcd_convert_watch(const Etcdserverpb__WatchCreateRequest *request,

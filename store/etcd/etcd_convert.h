@@ -28,12 +28,6 @@ struct err *etcd_convert_delete(const Etcdserverpb__DeleteRangeRequest *request,
 struct err *etcd_convert_txn(const Etcdserverpb__TxnRequest *request, size_t ops_max,
 			     struct arena *arena, Tripod__Log__Txn *ret) MUST_CHECK;
 
-/* Whether the range includes a key under /registry/. range_end as in etcd: empty = one key, "\0"
- * = to the end. */
-bool etcd_touches_registry(struct bytes key, struct bytes range_end);
-/* The same for all puts and deletes of a transaction, in both branches. */
-bool etcd_txn_writes_registry(const Tripod__Log__Txn *txn);
-
 struct etcd_watch_request {
 	struct bytes key, range_end;
 	bool no_put, no_delete;

@@ -42,9 +42,14 @@
 	  "etcdserver: response is too large: ask with a limit")                                   \
 	X(too_many_leases, TOO_MANY_REQUESTS, "etcdserver: too many leases")                       \
 	X(not_caught_up, UNAVAILABLE, "etcdserver: this member does not have the store yet")       \
-	X(registry_read_only, FORBIDDEN,                                                           \
-	  "etcdserver: permission denied: keys under /registry/ are written by the API server "    \
-	  "only")                                                                                  \
+	X(own_keys, FORBIDDEN,                                                                     \
+	  "etcdserver: permission denied: only the cluster writes keys that begin with "           \
+	  "/registry/, /tripod/ or /tripod-")                                                      \
+	X(hidden_values, FORBIDDEN,                                                                \
+	  "etcdserver: permission denied: hidden values cannot be compared or sorted")             \
+	X(plain_snapshot, FORBIDDEN,                                                               \
+	  "etcdserver: permission denied: a snapshot could show Secrets that are not encrypted; "  \
+	  "see 'tripod encryption status', or use 'tripod backup save'")                           \
 	X(no_room_for_copy, NO_SPACE, "etcdserver: the disk has no space for a copy of the store") \
 	X(no_member_changes, UNIMPLEMENTED,                                                        \
 	  "etcdserver: member changes are not offered over this API")                              \

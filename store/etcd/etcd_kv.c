@@ -117,6 +117,8 @@ static void handle_range(struct grpc_call *call, const ProtobufCMessage *message
 	struct kv_request *q;
 
 	metric_add(&range_count, 1);
+	if (e == NULL && etcd_of(call)->is_guarded)
+		e = etcd_guard_check_range(vault_newest(etcd_of(call)->vault), &converted);
 	if (e != NULL) {
 		grpc_finish(call, e);
 		return;
@@ -214,14 +216,6 @@ static void submit_op(struct grpc_call *call, enum kv_kind kind, Tripod__Log__Op
 	submit_write(call, kind, NULL, &command);
 }
 
-static bool check_registry(const struct etcd_server *server, ProtobufCBinaryData key,
-			   ProtobufCBinaryData range_end)
-{
-	return server->registry_read_only &&
-	       etcd_touches_registry(BYTES(key.data, key.len),
-				     BYTES(range_end.data, range_end.len));
-}
-
 static void handle_put(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	const Etcdserverpb__PutRequest *request = (const Etcdserverpb__PutRequest *)message;
@@ -233,8 +227,8 @@ static void handle_put(struct grpc_call *call, const ProtobufCMessage *message)
 	if (e == NULL && request->key.len + request->value.len + COMMAND_FRAME_BYTES >
 				 (size_t)LIMIT_REQUEST_BYTES)
 		e = &etcd_err_request_too_large;
-	if (e == NULL && check_registry(etcd_of(call), request->key, (ProtobufCBinaryData){ 0 }))
-		e = &etcd_err_registry_read_only;
+	if (e == NULL && etcd_of(call)->is_guarded)
+		e = etcd_guard_check_write(binary_bytes(request->key), BYTES(NULL, 0));
 	if (e != NULL) {
 		grpc_finish(call, e);
 		return;
@@ -256,8 +250,9 @@ static void handle_delete_range(struct grpc_call *call, const ProtobufCMessage *
 	if (e == NULL && request->key.len + request->range_end.len + COMMAND_FRAME_BYTES >
 				 (size_t)LIMIT_REQUEST_BYTES)
 		e = &etcd_err_request_too_large;
-	if (e == NULL && check_registry(etcd_of(call), request->key, request->range_end))
-		e = &etcd_err_registry_read_only;
+	if (e == NULL && etcd_of(call)->is_guarded)
+		e = etcd_guard_check_write(binary_bytes(request->key),
+					   binary_bytes(request->range_end));
 	if (e != NULL) {
 		grpc_finish(call, e);
 		return;
@@ -273,9 +268,7 @@ static struct err *check_txn(struct etcd_server *server, const Tripod__Log__Txn 
 	if (tripod__log__txn__get_packed_size(txn) + COMMAND_FRAME_BYTES >
 	    (size_t)LIMIT_REQUEST_BYTES)
 		return &etcd_err_request_too_large;
-	if (server->registry_read_only && etcd_txn_writes_registry(txn))
-		return &etcd_err_registry_read_only;
-	return NULL;
+	return server->is_guarded ? etcd_guard_check_txn(vault_newest(server->vault), txn) : NULL;
 }
 
 static void handle_txn(struct grpc_call *call, const ProtobufCMessage *message)

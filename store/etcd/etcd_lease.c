@@ -9,9 +9,8 @@
  *
  * Failures: for a lease that does not exist, a keep-alive returns TTL 0 and a query -1, not an
  * error. Without a leader the stream ends with "etcdserver: no leader". In a full cluster, a lease
- * with keys under /registry/ cannot be revoked here, so its keys are checked first.
+ * with its own keys cannot be revoked here, so its keys are checked first.
  */
-#include "store/etcd/etcd_convert.h"
 #include "store/etcd/etcd_service.h"
 
 #include "base/metrics.h"
@@ -148,8 +147,7 @@ static void submit_revoke(struct lease_request *q)
 	submit_write(q, &command, on_revoked);
 }
 
-/* Only the API server attaches keys under /registry/, so a client of this API cannot add one
- * after the check. */
+/* A client of this API cannot attach one of the cluster's own keys after the check. */
 static void on_revoke_keys(struct store_lease_request *lease_request,
 			   const struct store_lease_info *info)
 {
@@ -157,8 +155,7 @@ static void on_revoke_keys(struct store_lease_request *lease_request,
 	const struct err *e = info->err;
 
 	for (size_t i = 0; e == NULL && i < info->key_count; i++)
-		if (etcd_touches_registry(info->keys[i], BYTES(NULL, 0)))
-			e = &etcd_err_registry_read_only;
+		e = etcd_guard_check_write(info->keys[i], BYTES(NULL, 0));
 	if (q->call == NULL) {
 		lease_request_end(q);
 	} else if (e != NULL) {
@@ -190,7 +187,7 @@ static void handle_revoke(struct grpc_call *call, const ProtobufCMessage *messag
 
 	metric_add(&revokes, 1);
 	etcd_hold(q->server);
-	if (q->server->registry_read_only)
+	if (q->server->is_guarded)
 		submit_query(q, STORE_LEASE_TTL, true, on_revoke_keys);
 	else
 		submit_revoke(q);

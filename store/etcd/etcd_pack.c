@@ -12,6 +12,7 @@
 #include "store/etcd/etcd_pack.h"
 
 #include "base/encoding.h"
+#include "store/etcd/etcd_guard.h"
 
 #define PACK_KEEP_BYTES (1024 * 1024)
 /* Maximum size of tags, lengths and numbers of a key-value or header. */
@@ -22,7 +23,7 @@ enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
 void etcd_pack_deinit(struct etcd_pack *p)
 {
 	blob_unref(p->blob);
-	*p = (struct etcd_pack){ 0 };
+	*p = (struct etcd_pack){ .filter = p->filter };
 }
 
 void etcd_pack_reset(struct etcd_pack *p)
@@ -56,7 +57,7 @@ struct blob *etcd_pack_take(struct etcd_pack *p, size_t *ret_offset)
 	struct blob *blob = p->blob;
 
 	*ret_offset = p->cap - p->used;
-	*p = (struct etcd_pack){ 0 };
+	*p = (struct etcd_pack){ .filter = p->filter };
 	return blob;
 }
 
@@ -111,13 +112,21 @@ static void close_message(struct etcd_pack *p, uint32_t field, size_t mark)
 	put_tag(p, field, WIRE_BYTES);
 }
 
+static struct bytes filter_value(const struct etcd_value_filter *f, const struct store_kv *kv)
+{
+	/* The event of a deletion has no value, and gets none. */
+	if (f->hides != NULL && kv->value_len > 0 && f->hides(f->data, store_kv_key(kv)))
+		return BYTES_STR(ETCD_HIDDEN_VALUE);
+	return store_kv_value(kv);
+}
+
 static void put_kv(struct etcd_pack *p, uint32_t field, const struct store_kv *kv, bool keys_only)
 {
 	size_t mark = p->used;
 
 	put_int(p, 6, kv->lease);
 	if (!keys_only)
-		put_bytes(p, 5, store_kv_value(kv));
+		put_bytes(p, 5, filter_value(&p->filter, kv));
 	put_int(p, 4, kv->version);
 	put_int(p, 3, kv->mod_revision);
 	put_int(p, 2, kv->create_revision);

@@ -13,11 +13,18 @@
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "store/store.h"
 
+struct etcd_value_filter {
+	/* True: the value of this key is packed as ETCD_HIDDEN_VALUE. NULL: none is. */
+	bool (*hides)(const void *data, struct bytes key);
+	const void *data;
+};
+
 /* A zeroed struct is an empty pack. */
 struct etcd_pack {
 	struct blob *blob; /* cap bytes; no other references. */
 	size_t cap;
-	size_t used; /* The message is in the last `used` bytes. */
+	size_t used;                     /* The message is in the last `used` bytes. */
+	struct etcd_value_filter filter; /* For all messages; no function resets it. */
 };
 void etcd_pack_deinit(struct etcd_pack *p);
 void etcd_pack_reset(struct etcd_pack *p);               /* Keeps at most 1 MiB of memory. */

@@ -148,6 +148,11 @@ static const struct grpc_service *const services[] = {
 	&etcd_cluster_service, &etcd_maintenance_service, &etcd_auth_service,
 };
 
+static bool hides_value(const void *vault, struct bytes key)
+{
+	return etcd_guard_hides(vault_newest(vault), key);
+}
+
 struct err *etcd_server_open(struct loop *loop, const struct etcd_server_config *config,
 			     struct etcd_server **ret)
 {
@@ -166,7 +171,10 @@ struct err *etcd_server_open(struct loop *loop, const struct etcd_server_config 
 
 	server->loop = loop;
 	server->store = config->store;
-	server->registry_read_only = config->registry_read_only;
+	server->is_guarded = config->is_guarded;
+	server->vault = config->vault;
+	if (config->is_guarded)
+		server->pack.filter = (struct etcd_value_filter){ hides_value, config->vault };
 	server->on_client = config->on_client;
 	server->client_data = config->data;
 	server->txn_ops_max =

@@ -25,11 +25,10 @@
 struct etcd_server_config {
 	struct store *store;
 	struct address address;
-	struct tls *tls; /* Mutual TLS; NULL = plain text (tests). */
-	/* A full cluster: only the API server writes keys under /registry/
-	 * (docs/reference/grpc.md). */
-	bool registry_read_only;
-	size_t txn_ops_max; /* 0 = LIMIT_TXN_OPS. */
+	struct tls *tls;           /* Mutual TLS; NULL = plain text (tests). */
+	bool is_guarded;           /* In a full cluster: see etcd_guard.h. */
+	const struct vault *vault; /* That of the store; NULL: it has none. */
+	size_t txn_ops_max;        /* 0 = LIMIT_TXN_OPS. */
 	/* Interval of progress notifications for watches that request them; 0 = 10 minutes. */
 	uint64_t progress_notify_ms;
 	size_t max_connections; /* 0 = LIMIT_CONNECTIONS. */

@@ -11,7 +11,9 @@
 
 #include "base/closing.h"
 #include "net/grpc/grpc.h"
+#include "store/encryption/vault.h"
 #include "store/etcd/etcd_error.h"
+#include "store/etcd/etcd_guard.h"
 #include "store/etcd/etcd_pack.h"
 #include "proto/out/etcd/rpc.desc.h"
 #include "store/etcd/etcd_server.h"
@@ -21,7 +23,8 @@ struct etcd_server {
 	struct store *store;
 	struct http_server *http;
 	struct grpc_server *grpc;
-	bool registry_read_only;
+	bool is_guarded;
+	const struct vault *vault;
 	void (*on_client)(void *data, const struct tls_peer *peer);
 	void *client_data;
 	size_t txn_ops_max;

@@ -10,6 +10,9 @@
  * bytes of the SHA-256, as in etcd. The content is the store's own database, not etcd's backend, as
  * the version field of every message shows.
  *
+ * In a full cluster, a copy with Secrets that are not encrypted goes only to a client that presents
+ * root_key_proof() as its bearer token. Tripod's own commands do, since they run on a master.
+ *
  * Failures: a file that cannot be created or read ends the call. So does a client that disconnects,
  * after the current job.
  *
@@ -25,6 +28,7 @@
 
 #include "base/log.h"
 #include "base/sm.h"
+#include "store/encryption/root_key.h"
 #include "store/etcd/etcd_service.h"
 
 #define LOG_COMPONENT "etcd"
@@ -52,6 +56,8 @@ struct snapshot {
 	struct store_barrier barrier;
 	struct store_snapshot made;
 	bool have_file;
+	char *authorization; /* The header as the client has sent it. */
+	bool needs_proof;
 	struct loop_job job;
 	int fd;
 	int64_t offset;
@@ -74,6 +80,7 @@ static void snapshot_free(struct snapshot *s)
 		store_snapshot_free(&s->made);
 	err_free(s->error);
 	free(s->piece);
+	free(s->authorization);
 	free(s);
 	etcd_release(server);
 }
@@ -104,12 +111,31 @@ static bool send_piece(struct snapshot *s, const uint8_t *data, size_t len)
 	return grpc_send(s->call, &response.base);
 }
 
+/* Blocks. */
+static struct err *check_proof(const struct snapshot *s)
+{
+	char proof[ROOT_KEY_PROOF_BYTES];
+	scoped_free char *expected = NULL;
+
+	if (s->server->vault == NULL)
+		return &etcd_err_plain_snapshot;
+	TRY(root_key_proof(s->server->vault->pki, proof));
+	expected = mem_printf("Bearer %s", proof);
+	return bytes_eq_consttime(BYTES_STR(expected), BYTES_STR(s->authorization))
+		       ? NULL
+		       : &etcd_err_plain_snapshot;
+}
+
 /* On the job pool. */
 static void read_work(struct loop_job *job)
 {
 	struct snapshot *s = container_of(job, struct snapshot, job);
 	ssize_t n;
 
+	if (s->fd < 0 && s->needs_proof)
+		s->error = check_proof(s);
+	if (s->error != NULL)
+		return;
 	if (s->fd < 0) {
 		s->fd = open(s->made.path, O_RDONLY | O_CLOEXEC);
 		if (s->fd < 0) {
@@ -168,6 +194,15 @@ static void snapshot_tick(struct snapshot *s)
 		loop_job_submit(s->server->loop, &s->job, read_work, read_done);
 }
 
+static bool has_plain_secrets(const struct snapshot *s)
+{
+	struct store_status *status = arena_alloc(s->call->arena, sizeof(*status));
+
+	store_status_get(s->server->store, status);
+	return s->server->is_guarded &&
+	       !etcd_guard_is_sealed(vault_newest(s->server->vault), status);
+}
+
 static void on_made(struct store_snapshot *made, const struct err *e)
 {
 	struct snapshot *s = container_of(made, struct snapshot, made);
@@ -182,6 +217,7 @@ static void on_made(struct store_snapshot *made, const struct err *e)
 		finish_call(s, etcd_error(e));
 		return;
 	}
+	s->needs_proof |= has_plain_secrets(s); /* Encryption may have been turned off meanwhile. */
 	s->piece = mem_alloc(PIECE_BYTES);
 	sm_move(&s->sm, READING);
 	loop_job_submit(s->server->loop, &s->job, read_work, read_done);
@@ -194,11 +230,12 @@ static void on_barrier(struct store_barrier *b, const struct err *e, int64_t rev
 	if (s->call == NULL) {
 		sm_move(&s->sm, OVER);
 		snapshot_free(s);
-	} else {
-		if (e != NULL)
-			log_warn("a snapshot may lack acknowledged writes", LOG_ERR(e));
-		store_snapshot_submit(s->server->store, &s->made);
+		return;
 	}
+	s->needs_proof = has_plain_secrets(s);
+	if (e != NULL)
+		log_warn("a snapshot may lack acknowledged writes", LOG_ERR(e));
+	store_snapshot_submit(s->server->store, &s->made);
 }
 
 /* The call was ended by the client or by the server's shutdown. A running job frees the struct
@@ -226,8 +263,10 @@ static void on_server_close(struct etcd_stream *base, struct err *e)
 
 void etcd_snapshot_on_message(struct grpc_call *call, const ProtobufCMessage *message)
 {
+	const struct bytes authorization = http_header_get(call->exchange, "authorization");
 	struct snapshot *s = NEW(struct snapshot);
 
+	s->authorization = mem_printf("%.*s", BYTES_ARGS(authorization));
 	s->server = etcd_of(call);
 	s->call = call;
 	s->fd = -1;

@@ -424,7 +424,7 @@ static void open_servers(void)
 						 .address = addresses[ETCD],
 						 .tls = stream_identity("master", "",
 									protocols[ETCD]),
-						 .registry_read_only = true };
+						 .is_guarded = true };
 
 	login_init(&lab.login, lab.loop);
 	session_table_admit(api.sessions);

@@ -226,47 +226,6 @@ TEST(etcd_convert, a_compare_uses_the_union_member_of_its_target)
 	CHECK(same(got.compare[0]->value, "x"));
 }
 
-/* ---- /registry/ ---- */
-
-TEST(etcd_convert, a_range_that_overlaps_the_registry_is_detected)
-{
-	static const struct {
-		const char *key;
-		struct bytes end;
-		bool want;
-	} rows[] = {
-		{ "/registry/pods/a", { 0 }, true },
-		{ "/registry/", { 0 }, true },
-		{ "/registry", { 0 }, false },
-		{ "/registrar", { 0 }, false },
-		{ "/registry0", { 0 }, false },
-		{ "a", { 0 }, false },
-		{ "/", { (const uint8_t *)"0", 1 }, true },
-		/* Ends before /registry/. */
-		{ "/registry", { (const uint8_t *)"/registry/", 10 }, false },
-		{ "/registry", { (const uint8_t *)"/registry/a", 11 }, true },
-		{ "/registry0", { (const uint8_t *)"/s", 2 }, false },
-		{ "/registry/zzz", { (const uint8_t *)"\xff", 1 }, true },
-		{ "a", { (const uint8_t *)"\0", 1 }, false }, /* From "a" to the end. */
-		{ "\x01", { (const uint8_t *)"\0", 1 }, true },
-		{ "/registry0", { (const uint8_t *)"\0", 1 }, false },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		CHECK(etcd_touches_registry(BYTES_STR(rows[i].key), rows[i].end) == rows[i].want);
-}
-
-TEST(etcd_convert, a_write_to_the_registry_is_detected_in_a_nested_branch)
-{
-	scoped_arena arena = { 0 };
-	Tripod__Log__Txn got;
-
-	CHECK_OK(etcd_convert_txn(nested(&arena, 3, "/registry/x"), 128, &arena, &got));
-	CHECK(etcd_txn_writes_registry(&got));
-	CHECK_OK(etcd_convert_txn(nested(&arena, 3, "/elsewhere/x"), 128, &arena, &got));
-	CHECK(!etcd_txn_writes_registry(&got));
-}
-
 /* ---- watches ---- */
 
 TEST(etcd_convert, a_watch_without_key_starts_at_the_smallest)

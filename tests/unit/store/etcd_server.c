@@ -205,15 +205,15 @@ TEST(etcd_server, a_transaction_with_too_large_an_answer_gets_an_error)
 
 TEST(etcd_server, the_registry_is_read_only_on_a_full_cluster)
 {
-	static const char refused[] = "etcdserver: permission denied: keys under /registry/ are "
-				      "written by the API server only";
+	const char *refused = etcd_err_own_keys.message;
 	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
 	Etcdserverpb__RequestOp *ops[] = { &op };
 	Etcdserverpb__DeleteRangeRequest del = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
 
-	fixture_open(&f, &(struct etcd_server_config){ .registry_read_only = true });
+	fixture_open(&f, &(struct etcd_server_config){ .is_guarded = true });
 	check_failed(put("/registry/pods/a", "x", 0), 7, refused);
+	check_failed(put("/tripod/hold", "x", 0), 7, refused);
 	check_failed(delete_range("/", "0"), 7, refused);
 	del.key = DATA("/registry/pods/a");
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
@@ -538,8 +538,8 @@ TEST(etcd_server, each_method_reports_a_missing_leader_and_outlasts_its_client)
 		  true },
 	};
 
-	for (int read_only = 0; read_only < 2; read_only++) {
-		fixture_open(&f, &(struct etcd_server_config){ .registry_read_only = read_only });
+	for (int is_guarded = 0; is_guarded < 2; is_guarded++) {
+		fixture_open(&f, &(struct etcd_server_config){ .is_guarded = is_guarded });
 		for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
 			struct held h;
 
