@@ -90,7 +90,8 @@ export async function showChanges(body, { signal, where }) {
 			list.append(...page.changes.map((change) => changeLine(change, refresh)));
 			if (hadFocus) list.children[known]?.querySelector("summary").focus();
 			replace(footer, page.next ? h("button", { onclick: () => addPage(list, footer, page.next) }, "Earlier changes") :
-				`${list.children.length === 0 ? "No changes found. " : ""}The history of this master begins at ${new Date(page.since).toLocaleString()}.`);
+				`${list.children.length === 0 ? "No changes found. " : ""}${page.rights ? `Your rights reach back to revision ${page.rights}.` :
+					`The history of this master begins at ${new Date(page.since).toLocaleString()}.`}`);
 		} catch (e) {
 			replace(footer, h("span", { className: "bad-text", role: "alert" }, e.message));
 		}

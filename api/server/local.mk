@@ -582,6 +582,8 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/authz_node.h \
 	api/server/auth/authz_node_graph.c \
 	api/server/auth/flow_client.c \
+	api/server/auth/grants.c \
+	api/server/auth/grants.h \
 	api/server/auth/lasting_rights.c \
 	api/server/auth/lasting_rights.h \
 	api/server/auth/old_certificates.c \
@@ -595,9 +597,12 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/bootstrap.c \
 	api/server/auth/bootstrap.h \
 	api/server/auth/bootstrap_objects.c \
+	api/server/auth/past_rights.c \
+	api/server/auth/past_rights.h \
 	api/server/auth/rbac.h \
 	api/server/auth/rbac_escalation.c \
 	api/server/auth/rbac_index.c \
+	api/server/auth/rbac_object.h \
 	api/server/auth/rbac_rule.c \
 	api/server/auth/removed.c \
 	api/server/auth/removed.h \
@@ -703,6 +708,7 @@ tests_unit_api_server_check_api_auth_SOURCES = \
 	tests/unit/api_server/login_signature.c \
 	tests/unit/api_server/fairness.c \
 	tests/unit/api_server/flow.c \
+	tests/unit/api_server/grants.c \
 	tests/unit/api_server/request_info.c
 tests_unit_api_server_check_api_auth_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=conn_peer,--wrap=fetcher_submit,--wrap=system_monotonic_ms
 tests_unit_api_server_check_api_auth_LDADD = tests/lib/libtest.a api/server/libauth.a api/server/libstrategy.a \

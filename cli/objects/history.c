@@ -25,7 +25,7 @@ struct lister {
 	/* For a kind without a definition, which is picked from the changes of all kinds. */
 	const char *only_resource, *only_name;
 	long count;
-	int64_t since_revision, since_ms;
+	int64_t since_revision, since_ms, rights_revision;
 };
 
 static const char *format_time(struct arena *a, int64_t time_ms)
@@ -101,6 +101,7 @@ static struct err *on_page(struct rpc *r, const void *message)
 	l->revision = page->next_revision;
 	l->since_revision = page->since_revision;
 	l->since_ms = page->since_ms;
+	l->rights_revision = max(l->rights_revision, page->rights_revision);
 	return NULL;
 }
 
@@ -136,6 +137,9 @@ static struct err *list_changes(struct lister *l)
 	}
 	if (l->revision != 0)
 		fprintf(stderr, "For earlier changes add '--revision %ld'.\n", l->revision);
+	else if (l->rights_revision != 0)
+		fprintf(stderr, "%sYour rights reach back to revision %lld.\n",
+			l->count == 0 ? "No changes found. " : "", (long long)l->rights_revision);
 	else
 		fprintf(stderr, "%sThe history begins at %s.\n",
 			l->count == 0 ? "No changes found. " : "",

@@ -8,15 +8,20 @@
 
 #include <fnmatch.h>
 
+#include "api/machinery/input/human_time.h"
 #include "api/server/history/content.h"
 #include "base/array.h"
 #include "base/map.h"
+#include "base/os/system_clock.h"
+#include "daemon/client/terminal.h"
 
 struct finder {
 	struct deletions *found;
 	struct rpc rpc;
 	struct map last; /* Key -> the deletion of that name that was seen last. */
 	int64_t since_revision, next_revision;
+	int64_t since_ms; /* In place of since_revision, if no master would tell that. */
+	bool is_limited;  /* By the rights of the user. */
 	/* Of the last list: */
 	int64_t list_revision;
 	size_t listed;
@@ -119,27 +124,44 @@ static struct err *on_changes(struct rpc *r, const void *message)
 	for (size_t i = 0; i < page->n_change; i++) {
 		const Tripod__V1__Change *c = page->change[i];
 
-		if (c->name != NULL && c->revision > f->since_revision &&
+		if (c->name != NULL && c->revision > f->since_revision && c->time_ms >= f->since_ms &&
 		    (c->type == TRIPOD__V1__CHANGE__TYPE__DELETED ||
 		     c->type == TRIPOD__V1__CHANGE__TYPE__DELETING))
 			note_deletion(f, c);
 	}
 	/* Before the history of this master, another master answers or the call fails. */
-	f->next_revision = page->next_revision ?: page->since_revision;
+	f->next_revision = page->next_revision ?: f->is_limited ? 0 : page->since_revision;
+	return NULL;
+}
+
+static struct err *find_beginning(struct finder *f)
+{
+	Tripod__V1__ResourceName any = *f->found->scope;
+	struct moment since;
+	struct err *e;
+
+	/* Any short list within the scope makes a master turn the time into a revision. */
+	if (any.resource[0] == '\0')
+		any.resource = (char *)"serviceaccounts";
+	any.name = (char *)"default";
+	e = list_at(f, any, f->found->since, "");
+	f->since_revision = f->list_revision;
+	if (e == NULL || e->code != ERR_FORBIDDEN)
+		return e;
+	err_free(e);
+	progress("warning: your rights do not reach back that far, so deletions may be missing");
+	TRY(human_moment_parse(f->found->since, system_wall_ms(), MOMENT_UTC, &since));
+	f->since_revision = since.revision;
+	f->since_ms = since.revision != 0 ? 0 : since.time_ms;
+	f->is_limited = true;
 	return NULL;
 }
 
 static struct err *read_changes(struct finder *f)
 {
 	Tripod__V1__HistoryRequest q = TRIPOD__V1__HISTORY_REQUEST__INIT;
-	Tripod__V1__ResourceName any = *f->found->scope;
 
-	/* Any short list within the scope makes a master turn the time into a revision. */
-	if (any.resource[0] == '\0')
-		any.resource = (char *)"serviceaccounts";
-	any.name = (char *)"default";
-	TRY(list_at(f, any, f->found->since, ""));
-	f->since_revision = f->list_revision;
+	TRY(find_beginning(f));
 	q.name = f->found->scope;
 	rpc_expect(&f->rpc, &tripod__v1__history_response__descriptor, on_changes);
 	do {

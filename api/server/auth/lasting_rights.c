@@ -16,7 +16,7 @@
 #include "api/server/login/login.h"
 #include "api/server/request_work.h"
 #include "api/server/server_impl.h"
-#include "api/server/state/state_call.h"
+#include "api/server/verbs/verbs.h"
 #include "base/array.h"
 
 #define CHECK_MS   2000
@@ -328,39 +328,4 @@ void lasting_rights_end(struct api_request *r)
 	r->rights = NULL;
 	if (list_empty(&r->server->lasting))
 		loop_timer_stop(&r->server->lasting_timer);
-}
-
-/* ---- earlier namespaces ---- */
-
-bool rights_reach_revision(const struct api_request *r, struct attributes at, int64_t revision)
-{
-	scoped_arena a = { 0 };
-	struct store_kv *ns;
-
-	if (at.ns[0] == '\0' || user_node_name(&r->user) != NULL)
-		return true;
-	ns = store_get_now(api_store(r->server),
-			   BYTES_STR(arena_printf(&a, KEYS_NAMESPACES "%s", at.ns)), NULL);
-	/* Without the Namespace, the right is checked again: its RoleBindings may just have been deleted. */
-	if (ns != NULL) {
-		const int64_t created = ns->create_revision;
-
-		store_kv_unref(ns);
-		if (revision >= created)
-			return true;
-		at.ns = "";
-	}
-	if (at.version[0] == '\0')
-		at.version = state_authorized_version(r->server, &a, &at);
-	return api_authorize(r->server, &r->user, &at, &a, NULL) == DECISION_ALLOW;
-}
-
-struct err *rights_check_revision(const struct api_request *r, int64_t revision)
-{
-	if (rights_reach_revision(r, r->rights != NULL ? r->rights->at : r->at, revision))
-		return NULL;
-	return status_new(
-		ERR_COMPACTED, 410, "Expired", 0,
-		"too old resource version: %lld is from before the namespace %s was created",
-		(long long)revision, r->at.ns);
 }

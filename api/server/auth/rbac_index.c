@@ -11,27 +11,11 @@
  * Objects and snapshots are immutable. Their reference counts are atomic, since snapshots are
  * released on any thread.
  */
-#include "api/server/auth/rbac.h"
+#include "api/server/auth/rbac_object.h"
 
 #include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "base/map.h"
-
-/* A role, or a binding with its roleRef. */
-struct rbac_object {
-	uint32_t refs;
-	bool is_role;
-	struct arena arena;
-	const char *key; /* Storage key. */
-	const char *ns;  /* "" = cluster-wide. */
-	const char *name;
-	struct rbac_rules rules;
-	const char *role_kind, *role_name;
-	struct {
-		const char *kind, *name, *ns;
-	} * subjects;
-	size_t subject_count;
-};
 
 struct rbac_index {
 	struct map objects; /* Storage key -> struct rbac_object */
@@ -56,7 +40,7 @@ struct rbac_snapshot {
 
 /* ---- objects ---- */
 
-static void unref_object(struct rbac_object *o)
+void rbac_object_unref(struct rbac_object *o)
 {
 	if (o != NULL && __atomic_sub_fetch(&o->refs, 1, __ATOMIC_ACQ_REL) == 0) {
 		arena_deinit(&o->arena);
@@ -79,7 +63,7 @@ static void read_subjects(struct rbac_object *o, const struct value *subjects)
 	o->subject_count = count;
 }
 
-static struct rbac_object *parse_object(struct bytes key, struct bytes stored)
+struct rbac_object *rbac_object_parse(struct bytes key, struct bytes stored)
 {
 	struct rbac_object *o;
 	struct value v;
@@ -141,12 +125,12 @@ bool rbac_index_has(const struct rbac_index *x, struct bytes key)
 
 void rbac_index_remove(struct rbac_index *x, struct bytes key)
 {
-	unref_object(map_remove(&x->objects, key));
+	rbac_object_unref(map_remove(&x->objects, key));
 }
 
 void rbac_index_put(struct rbac_index *x, struct bytes key, struct bytes stored)
 {
-	struct rbac_object *o = parse_object(key, stored);
+	struct rbac_object *o = rbac_object_parse(key, stored);
 
 	/* The map borrows the key from the old object, so that is removed first. */
 	rbac_index_remove(x, key);
@@ -162,7 +146,7 @@ void rbac_index_clear(struct rbac_index *x, struct bytes prefix)
 
 	while (map_next(&x->objects, &pos, &key, &value)) {
 		if (bytes_has_prefix(key, prefix))
-			unref_object(map_remove(&x->objects, key));
+			rbac_object_unref(map_remove(&x->objects, key));
 	}
 }
 
@@ -274,7 +258,7 @@ void rbac_snapshot_unref(struct rbac_snapshot *s)
 	if (s == NULL || __atomic_sub_fetch(&s->refs, 1, __ATOMIC_ACQ_REL) != 0)
 		return;
 	for (size_t i = 0; i < s->object_count; i++)
-		unref_object(s->objects[i]);
+		rbac_object_unref(s->objects[i]);
 	map_deinit(&s->roles);
 	map_deinit(&s->subjects);
 	arena_deinit(&s->arena);
@@ -319,6 +303,37 @@ static bool subject_matches(const struct rbac_object *b, size_t i, const struct 
 	return len > 0 && strncmp(u->name + sizeof(prefix) - 1, ns, len) == 0 &&
 	       u->name[sizeof(prefix) - 1 + len] == ':' &&
 	       strcmp(u->name + sizeof(prefix) + len, name) == 0;
+}
+
+enum rbac_match rbac_binding_match(const struct rbac_object *binding, const struct user *u)
+{
+	enum rbac_match match = RBAC_NO_MATCH;
+
+	for (size_t i = 0; i < binding->subject_count && match != RBAC_BY_NAME; i++)
+		if (subject_matches(binding, i, u))
+			match = strcmp(binding->subjects[i].kind, "Group") == 0 ? RBAC_BY_GROUP
+										: RBAC_BY_NAME;
+	return match;
+}
+
+/* List 0 is that of the user's name, and the others are those of its groups. */
+static const struct bound_list *find_user_list(const struct rbac_snapshot *s, const struct user *u,
+					       const char *ns, size_t list)
+{
+	return find_list(s, ns, list == 0 ? 'u' : 'g', list == 0 ? u->name : u->groups[list - 1]);
+}
+
+void rbac_visit_bindings(const struct rbac_snapshot *s, const struct user *u, const char *ns,
+			 void (*visit)(void *data, const struct rbac_object *binding), void *data)
+{
+	if (ns[0] != '\0')
+		rbac_visit_bindings(s, u, "", visit, data);
+	for (size_t list = 0; list <= u->group_count; list++) {
+		const struct bound_list *l = find_user_list(s, u, ns, list);
+
+		for (size_t i = 0; l != NULL && i < l->count; i++)
+			visit(data, l->items[i].binding);
+	}
 }
 
 void rbac_source_text(const struct rbac_source *source, struct buf *out)
@@ -390,9 +405,7 @@ static void report_missing_role(struct visit *v, const struct rbac_object *b)
 
 static bool visit_list(struct visit *v, const char *ns, size_t list)
 {
-	const struct bound_list *l =
-		find_list(v->snapshot, ns, list == 0 ? 'u' : 'g',
-			  list == 0 ? v->user->name : v->user->groups[list - 1]);
+	const struct bound_list *l = find_user_list(v->snapshot, v->user, ns, list);
 
 	for (size_t i = 0; l != NULL && i < l->count; i++) {
 		const struct bound *b = &l->items[i];

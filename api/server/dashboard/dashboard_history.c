@@ -54,6 +54,7 @@ static void send_changes(struct api_request *r, const ProtobufCMessage *message)
 	value_set(&a, &out, "next", value_int(page->next_revision));
 	value_set(&a, &out, "since", value_int(page->since_ms));
 	value_set(&a, &out, "filtered", value_bool(page->filtered));
+	value_set(&a, &out, "rights", value_int(page->rights_revision));
 	send_line(r, &out);
 }
 

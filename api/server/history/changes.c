@@ -28,7 +28,7 @@ struct change_search {
 	Tripod__V1__HistoryRequest q; /* Without its name. */
 	struct object_name name;
 	struct arena scratch;
-	struct map visible;    /* Prefix of keys -> bool. */
+	struct map visible;    /* Prefix of keys -> int64_t, the start of the right to list them. */
 	struct entry *entries; /* Newest first. */
 	size_t count;
 	size_t unseen;   /* Entries that the forward walk has not reached. */
@@ -36,27 +36,36 @@ struct change_search {
 	Tripod__V1__HistoryResponse reply;
 };
 
+/* Tells the client that its rights have cut the list short. */
+static void note_start(struct change_search *h, int64_t start)
+{
+	if (start != INT64_MAX && start > h->reply.since_revision)
+		h->reply.rights_revision = max(h->reply.rights_revision, start);
+}
+
 /* For a search of all resources. The timeline of a namespace includes the Namespace. */
 static bool is_visible(struct change_search *h, const struct timeline_change *c,
 		       const struct object_name *n)
 {
 	struct arena *a = &h->search.arena;
 	struct bytes prefix = BYTES(c->key.data, c->key.len - strlen(n->name));
-	bool *allowed;
+	int64_t *start;
 
 	if (h->name.ns[0] != '\0' &&
 	    strcmp(h->name.ns, object_name_is(n, "namespaces") ? n->name : n->ns) != 0)
 		return false;
-	allowed = map_get(&h->visible, prefix);
-	if (allowed == NULL) {
-		allowed = ARENA_NEW(a, bool);
-		*allowed = search_is_allowed(&h->search, "list", n);
+	start = map_get(&h->visible, prefix);
+	if (start == NULL) {
+		start = ARENA_NEW(a, int64_t);
+		*start = search_is_allowed(&h->search, "list", n)
+				 ? search_find_list_start(&h->search, n)
+				 : INT64_MAX;
 		map_set(&h->visible, BYTES(arena_dup(a, prefix.data, prefix.len), prefix.len),
-			allowed);
+			start);
 	}
-	/* All further changes are older. */
-	*allowed = *allowed && search_list_reaches(&h->search, n, c->revision);
-	return *allowed;
+	if (c->revision <= *start)
+		note_start(h, *start);
+	return c->revision > *start;
 }
 
 static Tripod__V1__Change__Type classify_change(const struct timeline_change *c)
@@ -111,7 +120,7 @@ static struct err *select_change(void *data, const struct timeline_change *c, bo
 	    !has_wanted_user(h, c) || !object_key_parse(&h->scratch, c->key, &n) ||
 	    (h->name.resource[0] == '\0' && !is_visible(h, c, &n)))
 		return NULL;
-	if (h->name.resource[0] != '\0' && !search_reaches(&h->search, c->revision)) {
+	if (c->revision <= h->search.start) {
 		*ret_stop = true;
 		return NULL;
 	}
@@ -186,6 +195,7 @@ static struct err *find_changes(struct past_search *s, struct timeline *t)
 	h->reply.filtered = h->q.people || h->q.user[0] != '\0';
 	h->reply.since_revision = timeline_span(t)->first_revision;
 	h->reply.since_ms = timeline_span(t)->first_ms;
+	note_start(h, s->start);
 	if (h->q.revision != 0 && h->q.revision <= h->reply.since_revision)
 		return err_new(ERR_COMPACTED, "the history of this master begins at %s",
 			       search_span_text(&s->arena, t));

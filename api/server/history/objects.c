@@ -42,11 +42,6 @@ static bool take_object(void *data, struct store_kv *kv)
 		store_kv_unref(kv);
 		return true;
 	}
-	/* They are all of one revision, so the first one decides. */
-	if (o->result.kv_count == 0 && !search_reaches(&o->search, o->result.revision)) {
-		store_kv_unref(kv);
-		return false;
-	}
 	ARENA_GROW_BY_COUNT(&o->search.arena, o->result.kvs, o->result.kv_count);
 	o->result.kvs[o->result.kv_count++] = kv;
 	o->result.more = o->bytes >= PAGE_BYTES;
@@ -63,6 +58,8 @@ static struct err *find_objects(struct past_search *s, struct timeline *t)
 	TRY(search_focus_on_key(t, keys.low));
 	if (o->result.revision == 0)
 		e = timeline_revision_at(t, keys, o->time_ms, &o->result.revision);
+	if (e == NULL && o->result.revision < s->start)
+		return search_refuse_earlier(s);
 	if (o->q.start != NULL)
 		keys.low = BYTES_STR(o->q.start);
 	if (e == NULL)

@@ -7,7 +7,7 @@
  * The search waits for an authorization webhook. If the work itself lacks an answer, its result
  * would look complete, so the work is repeated when the answer is there.
  *
- * Present rights decide. Nodes are refused, since theirs depend on what objects contain now.
+ * A right must hold now, and reaches back to its grant. Nodes are refused, since theirs depend on what objects contain now.
  */
 #include "api/server/history/search.h"
 
@@ -17,12 +17,14 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
-#include "api/server/auth/lasting_rights.h"
+#include "api/server/auth/grants.h"
+#include "api/server/auth/past_rights.h"
 #include "api/server/flow.h"
 #include "api/server/login/login.h"
 #include "api/server/request_work.h"
 #include "api/server/state/state_call.h"
 #include "base/limits.h"
+#include "base/progress.h"
 
 /* ---- rights ---- */
 
@@ -47,14 +49,71 @@ bool search_is_allowed(const struct past_search *s, const char *verb, const stru
 	return api_authorize(s->r->server, &s->r->user, &at, &a, NULL) == DECISION_ALLOW;
 }
 
-bool search_reaches(const struct past_search *s, int64_t revision)
+int64_t search_find_list_start(const struct past_search *s, const struct object_name *n)
 {
-	return rights_reach_revision(s->r, s->r->at, revision);
+	struct attributes at = make_attributes("list", n);
+	scoped_arena a = { 0 };
+
+	at.version = state_authorized_version(s->r->server, &a, &at);
+	return rights_find_start(s->r, at, s->former, 0);
 }
 
-bool search_list_reaches(const struct past_search *s, const struct object_name *n, int64_t revision)
+struct err *search_refuse_earlier(const struct past_search *s)
 {
-	return rights_reach_revision(s->r, make_attributes("list", n), revision);
+	if (s->start == GRANT_NEVER)
+		return forbidden_error(&s->r->user, &s->r->at, "");
+	return err_new(ERR_FORBIDDEN,
+		       "your right to read it begins at revision %lld; for what was before, ask "
+		       "somebody who had the right then, or an administrator",
+		       (long long)s->start);
+}
+
+struct grant_walk {
+	const struct api_request *r;
+	struct timeline *t;
+	struct former_grants *found;
+	struct bytes prefixes[4];
+};
+
+static struct err *note_former_grant(void *data, const struct timeline_change *c, bool *ret_stop)
+{
+	struct grant_walk *w = data;
+	struct store_kv *kv = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(w->prefixes) && kv == NULL; i++)
+		if (bytes_has_prefix(c->key, w->prefixes[i]))
+			TRY(timeline_value(w->t, c->key, c->id, &kv));
+	if (kv == NULL)
+		return NULL;
+	progress_beat();
+	former_grants_add(w->found, &w->r->user, kv, c->revision);
+	store_kv_unref(kv);
+	*ret_stop = w->found->count >= (size_t)LIMIT_FORMER_GRANTS ||
+		    w->found->bytes >= (size_t)LIMIT_FORMER_GRANT_BYTES;
+	return NULL;
+}
+
+/* So that a right does not begin anew when somebody adds a rule to its role, or a user to its binding. */
+static struct err *read_former_grants(const struct api_request *r, struct timeline *t,
+				      const char *ns, struct former_grants *found)
+{
+	const struct bytes owner = timeline_owner_of(BYTES_STR(KEYS_CLUSTER_ROLES));
+	const char *slash = ns[0] != '\0' ? "/" : "";
+	scoped_arena a = { 0 };
+	struct grant_walk w = {
+		r, t, found,
+		{ BYTES_STR(KEYS_CLUSTER_ROLES), BYTES_STR(KEYS_CLUSTER_ROLE_BINDINGS),
+		  BYTES_STR(arena_printf(&a, KEYS_ROLES "%s%s", ns, slash)),
+		  BYTES_STR(arena_printf(&a, KEYS_ROLE_BINDINGS "%s%s", ns, slash)) }
+	};
+
+	if (rights_are_unlimited(r))
+		return NULL;
+	TRY(timeline_focus(t, &owner, 1));
+	return timeline_walk(t, &(struct timeline_walk){ .keys = search_keys(&a, KEYS_ROOT),
+							 .backwards = true,
+							 .visit = note_former_grant,
+							 .data = &w });
 }
 
 /* The parts become a key, which must be that of the authorized objects. */
@@ -137,7 +196,7 @@ static struct err *focus_on_request(const struct attributes *at, struct timeline
 		owners[count++] = timeline_owner_of(BYTES_STR(object_key_make(&a, &resource)));
 	else if (!at->is_resource && count > 0) /* The changes of the Namespace are listed too. */
 		owners[count++] = timeline_owner_of(BYTES_STR(KEYS_NAMESPACES));
-	return count == 0 ? NULL : timeline_focus(t, owners, count);
+	return timeline_focus(t, owners, count);
 }
 
 struct err *search_focus_on_key(struct timeline *t, struct bytes key)
@@ -147,17 +206,32 @@ struct err *search_focus_on_key(struct timeline *t, struct bytes key)
 	return key.data[key.len - 1] == '/' ? NULL : timeline_focus(t, &owner, 1);
 }
 
+static struct err *work_within_rights(struct past_search *s, struct timeline *t,
+				      struct former_grants *former)
+{
+	scoped_arena a = { 0 };
+	const struct attributes at = state_authorized_attributes(s->r, &a);
+
+	TRY(read_former_grants(s->r, t, at.ns, former));
+	TRY(focus_on_request(&s->r->at, t));
+	s->former = former;
+	s->start = at.is_resource ? rights_find_start(s->r, at, former, 0) : 0;
+	return s->work(s, t);
+}
+
 static struct err *run_work(struct store_timeline_read *read, struct timeline *t)
 {
 	struct past_search *s = container_of(read, struct past_search, read);
 	const uint64_t missed = login_missed_answers();
+	struct former_grants former = { 0 };
 	struct err *e;
 	REQUEST_WORK(s->r);
 
-	TRY(focus_on_request(&s->r->at, t));
 	login_attempt_begin(&s->attempt);
-	e = s->work(s, t);
+	e = work_within_rights(s, t, &former);
 	login_attempt_leave(&s->attempt);
+	s->former = NULL;
+	former_grants_deinit(&former);
 	return login_require_answers(missed, e);
 }
 

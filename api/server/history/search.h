@@ -8,6 +8,7 @@
 #include "api/server/login/attempt.h"
 #include "api/server/request_wait.h"
 
+struct former_grants;
 struct past_search {
 	struct api_request *r;
 	/* On a pool thread: may use `arena`, and of the request only server and user. */
@@ -22,6 +23,9 @@ struct past_search {
 	struct flow_hold place;
 	struct request_barrier barrier;
 	struct store_timeline_read read;
+	/* During work(): */
+	int64_t start; /* As search_find_list_start, for the request. 0 if it names no resource. */
+	const struct former_grants *former;
 };
 /* Authenticates, and checks the name. sent may be NULL; *ret is a copy. */
 struct err *search_admit(struct api_request *r, const char *path,
@@ -38,13 +42,12 @@ struct err *search_check_resource(struct past_search *s, const struct object_nam
 /* Whether the user has a right for all objects of this resource and namespace. */
 bool search_is_allowed(const struct past_search *s, const char *verb, const struct object_name *n);
 /*
- * Rights in a namespace do not reach back before its creation, since the name may have been another
- * team's. Returns whether the right for the request reaches this revision.
+ * The first revision whose state the user may list, by a right that search_is_allowed has confirmed. A change
+ * shows the state before it, so it must be later than that.
  */
-bool search_reaches(const struct past_search *s, int64_t revision);
-/* The same for the right to list other objects, which search_is_allowed has confirmed. */
-bool search_list_reaches(const struct past_search *s, const struct object_name *n,
-			 int64_t revision);
+int64_t search_find_list_start(const struct past_search *s, const struct object_name *n);
+/* FORBIDDEN, for what lies before s->start. */
+struct err *search_refuse_earlier(const struct past_search *s) MUST_CHECK;
 /* For a search that reads only this key: the timeline begins as early as it can. No effect for a prefix. */
 struct err *search_focus_on_key(struct timeline *t, struct bytes key) MUST_CHECK;
 /* One key, or all with this prefix if it ends with a slash. */

@@ -72,7 +72,7 @@ static struct err *summarize_failures(const struct undo *u)
 	if (u->plan.unreadable > 0)
 		return err_new(
 			ERR_FORBIDDEN,
-			"the undo is incomplete: you may not list %zu of the deleted objects",
+			"the undo is incomplete: you may not list %zu of the deleted objects, or could not when they were deleted",
 			u->plan.unreadable);
 	return NULL;
 }

@@ -125,7 +125,7 @@ static struct err *add_item(struct cascade *x, const struct candidate *k)
 	item->rank = restore_rank(&item->name);
 	item->skip_reason = is_root && p->force ? NULL : restore_skip_reason(&item->name, &old);
 	if (!is_root && !(search_is_allowed(&p->search, "list", &item->name) &&
-			  search_list_reaches(&p->search, &item->name, p->revision))) {
+			  p->revision > search_find_list_start(&p->search, &item->name))) {
 		p->unreadable += item->skip_reason == NULL;
 		return NULL;
 	}

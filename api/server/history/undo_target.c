@@ -67,7 +67,7 @@ static struct err *visit_change(void *data, const struct timeline_change *c, boo
 {
 	struct target_walk *w = data;
 
-	if (!search_reaches(&w->plan->search, c->revision)) {
+	if (c->revision <= w->plan->search.start) {
 		*ret_stop = true;
 		return NULL;
 	}
@@ -102,7 +102,7 @@ static struct err *visit_namesake(void *data, const struct timeline_change *c, b
 	struct undo_plan *p = w->plan;
 
 	*ret_stop =
-		p->earlier_count == UNDO_EARLIER_MAX || !search_reaches(&p->search, c->revision);
+		p->earlier_count == UNDO_EARLIER_MAX || c->revision <= p->search.start;
 	if (*ret_stop || c->revision >= w->before)
 		return NULL;
 	if (c->type == TIMELINE_DELETED)
@@ -145,6 +145,10 @@ struct err *undo_find_target(struct undo_plan *p, struct timeline *t)
 			       "its last change is its creation; to delete it with all that it "
 			       "owns, name the revision %lld",
 			       (long long)w.created);
+	/* What an undo brings back can be read afterwards. The answer is the same if nothing is there. */
+	if (p->search.start > timeline_span(t)->first_revision &&
+	    (w.wanted <= p->search.start || w.state == TARGET_IN_DELETION))
+		return err_wrap(search_refuse_earlier(&p->search), "no change to undo");
 	if (w.state == TARGET_IN_DELETION)
 		return err_new(
 			ERR_COMPACTED,

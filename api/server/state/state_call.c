@@ -99,18 +99,20 @@ struct err *state_call_authorize(struct api_request *r)
  * As in the REST API, a right for one name allows a list that selects it, and a right within a namespace allows
  * reading that Namespace. The methods then go on with the name as it was sent.
  */
-static void widen_attributes(struct api_request *r)
+struct attributes state_authorized_attributes(const struct api_request *r, struct arena *a)
 {
+	struct attributes at = r->at;
 	struct selector *fields = NULL;
-	scoped_err struct err *invalid = selector_parse_fields(r->a, r->at.field_selector, &fields);
+	scoped_err struct err *invalid = selector_parse_fields(a, at.field_selector, &fields);
 	const char *selected = invalid == NULL ? selector_demanded(fields, "metadata.name") : NULL;
 
-	if (r->at.group[0] == '\0' && strcmp(r->at.resource, "namespaces") == 0)
-		r->at.ns = r->at.name;
+	if (at.group[0] == '\0' && strcmp(at.resource, "namespaces") == 0)
+		at.ns = at.name;
 	if (selected != NULL)
-		r->at.name = selected;
-	if (r->at.version[0] == '\0')
-		r->at.version = state_authorized_version(r->server, r->a, &r->at);
+		at.name = selected;
+	if (at.version[0] == '\0')
+		at.version = state_authorized_version(r->server, a, &at);
+	return at;
 }
 
 static void authorize_query(struct api_request *r)
@@ -121,7 +123,7 @@ static void authorize_query(struct api_request *r)
 
 	if (c->call == NULL)
 		return;
-	widen_attributes(r);
+	r->at = state_authorized_attributes(r, r->a);
 	e = state_call_authorize(r);
 	r->at = sent;
 	if (e == NULL)
@@ -140,7 +142,7 @@ static bool wait_for_webhooks(struct api_request *r)
 	if (!login_has(login_of(r->server), LOGIN_AUTHORIZATION) ||
 	    user_node_name(&r->user) != NULL)
 		return false;
-	widen_attributes(r);
+	r->at = state_authorized_attributes(r, r->a);
 	e = api_check_authorized(r);
 	waits = login_await_decision(r, e, authorize_query);
 	r->at = sent;

@@ -50,6 +50,8 @@ struct state_call *state_call_new(struct api_server *s, struct http_exchange *x)
 /* ... authentication and flow control, and authorization; both after r->at is set. */
 struct err *state_call_identify(struct api_request *r) MUST_CHECK;
 struct err *state_call_authorize(struct api_request *r) MUST_CHECK;
+/* What authorizers are asked for r->at, which has the name as the client has sent it. Any thread. */
+struct attributes state_authorized_attributes(const struct api_request *r, struct arena *a);
 struct state_call *state_call_attach(struct grpc_call *call); /* state_call_new as call->data. */
 
 /* Sets call->data, and runs the pipeline until q->start is called or the call fails. */

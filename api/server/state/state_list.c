@@ -5,7 +5,7 @@
  * keeps the revision of the first page.
  */
 #include "api/machinery/selector.h"
-#include "api/server/auth/lasting_rights.h"
+#include "api/server/auth/past_rights.h"
 #include "api/server/history/past.h"
 #include "api/server/request_wait.h"
 #include "api/server/request_work.h"

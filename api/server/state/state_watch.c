@@ -15,6 +15,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
 #include "api/server/auth/lasting_rights.h"
+#include "api/server/auth/past_rights.h"
 #include "api/server/flow.h"
 #include "api/server/request_wait.h"
 #include "api/server/request_work.h"
@@ -51,7 +52,7 @@ struct state_stream {
 	int64_t start, revision;
 	struct initial_objects *initial; /* NULL: the watch sends changes. */
 	struct held_batch *held;         /* NULL: none. */
-	bool has_changes; /* The first has been checked, and all further ones are newer. */
+	int64_t opened; /* Events up to this revision are of the past; 0: the right reaches them. */
 	bool blocked;     /* The stream is full; on_writable continues. */
 };
 
@@ -238,9 +239,9 @@ static void send_batch(struct state_stream *w, const struct store_event *events,
 	/* After the events are read, so that the definition is at least as new as they are. */
 	struct err *e = check_definition(w, true);
 
-	if (e == NULL && w->initial == NULL && !w->has_changes) {
-		e = rights_check_revision(&w->c->r, events[0].kv->mod_revision);
-		w->has_changes = true;
+	if (e == NULL && w->initial == NULL && events[0].kv->mod_revision <= w->opened) {
+		e = rights_check_event(&w->c->r, &events[0]);
+		w->opened = 0;
 	}
 	if (e == NULL && !convert_events(w, events, count))
 		e = send_events(w, events, count);
@@ -420,6 +421,7 @@ static void open_cursor(struct state_call *c)
 		}
 	}
 	w->start = w->revision;
+	w->opened = store_revision(api_store(c->r.server));
 	config.start_revision = w->revision + 1;
 	w->cursor = store_watch_open(api_store(c->r.server), &config);
 	loop_timer_start(&w->bookmark.plain, BOOKMARK_MS);

@@ -12,7 +12,7 @@
  */
 
 #include "api/machinery/custom/custom.h"
-#include "api/server/auth/lasting_rights.h"
+#include "api/server/auth/past_rights.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_impl.h"

@@ -24,6 +24,7 @@
 #include "api/machinery/selector.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/auth/lasting_rights.h"
+#include "api/server/auth/past_rights.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
 #include "api/server/verbs/list_pieces.h"
@@ -285,9 +286,9 @@ static struct err *send_new_events(struct watch *w)
 
 	while (!w->blocked && (n = store_watch_next(w->cursor, events, EVENTS_PER_TURN, &fragment,
 						    &w->revision)) > 0) {
-		if (!w->has_changes)
-			TRY(rights_check_revision(w->r, events[0].kv->mod_revision));
-		w->has_changes = true;
+		if (events[0].kv->mod_revision <= w->opened)
+			TRY(rights_check_event(w->r, &events[0]));
+		w->opened = 0;
 		/* Read after the events, so the definition is at least as new as they are. */
 		w->ending = w->ending || compare_definition(w) == DEFINITION_CHANGED;
 		if (w->ending || convert_events(w, events, n))
@@ -625,6 +626,7 @@ static void start_watch(struct backlog_item *step)
 		read_initial(w, &config);
 	else if (w->start == 0)
 		w->revision = store_revision(api_store(r->server));
+	w->opened = store_revision(api_store(r->server));
 	config.start_revision = w->revision + 1;
 	w->cursor = store_watch_open(api_store(r->server), &config);
 	w->definition = watch_definition(w);

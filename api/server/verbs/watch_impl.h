@@ -43,8 +43,8 @@ struct watch {
 	int64_t start;            /* 0 = begin with the initial state. */
 	struct websocket *socket; /* NULL: events are the response body. */
 	struct list open;         /* In the server's watch_sockets. */
+	int64_t opened; /* Events up to this revision are of the past; 0: the right reaches them. */
 	bool ended;
-	bool has_changes;   /* The first has been checked, and all further ones are newer. */
 	bool streaming;     /* The header was sent. */
 	bool mark_initial;  /* Send a bookmark after the initial events. */
 	bool share_initial; /* Other watches begin with the same objects. */

@@ -73,6 +73,17 @@ def check_revocations():
     check("others.keep_their_watches", any(b"still-open" in line for line in of_dora))
 
 
+def check_later_grant():
+    exposed = create(SECRETS, "removed")
+    must(ADMIN.request("DELETE", f"{SECRETS}/removed"))
+    late = admit("late")
+    granted, _ = create(SECRETS, "first"), create(SECRETS, "second")
+    check("later.list", late.request("GET", f"{SECRETS}?resourceVersionMatch=Exact&resourceVersion={exposed}").status == 410)
+    check("later.watch", b'"code":410' in watch(late, f"&resourceVersion={exposed}").readline())
+    check("later.grpc_watch", ends_with("OUT_OF_RANGE", call(late, "Watch", {2: exposed}), b"removed"))
+    check("later.watch_resumes_after_the_grant", b"second" in watch(late, f"&resourceVersion={granted}").readline())
+
+
 def check_earlier_namespace(beginning):
     page = must(ADMIN.request("GET", f"{SECRETS}?limit=1"))["metadata"]
     exact = f"{SECRETS}?resourceVersionMatch=Exact&resourceVersion="
@@ -83,7 +94,7 @@ def check_earlier_namespace(beginning):
     heir, present = admit("heir"), create(SECRETS, "present")
     check("earlier.list", heir.request("GET", exact + page["resourceVersion"]).status == 410)
     check("earlier.page", heir.request("GET", f"{SECRETS}?continue={page['continue']}").status == 410)
-    check("earlier.watch", b"before the namespace" in watch(heir, f"&resourceVersion={beginning}").readline())
+    check("earlier.watch", b'"code":410' in watch(heir, f"&resourceVersion={beginning}").readline())
     check("earlier.grpc_page", ends_with("OUT_OF_RANGE", call(heir, "List", {6: page["continue"]}), b"too-late"))
     check("earlier.grpc_watch", ends_with("OUT_OF_RANGE", call(heir, "Watch", {2: beginning}), b"too-late"))
     check("earlier.administrator_reads_it", b"too-late" in ADMIN.request("GET", exact + page["resourceVersion"]).body)
@@ -93,5 +104,6 @@ def check_earlier_namespace(beginning):
 
 revision = create("/api/v1/namespaces", "shop")
 check_revocations()
+check_later_grant()
 check_earlier_namespace(revision)
 sys.exit(exit_status())
