@@ -155,6 +155,7 @@ cli_libcli_a_SOURCES = \
 	cli/objects/get.c \
 	cli/objects/get.h \
 	cli/objects/get_print.c \
+	cli/objects/forget.c \
 	cli/objects/history.c \
 	cli/objects/history.h \
 	cli/objects/history_print.c \

@@ -87,7 +87,7 @@ store_libstore_a_SOURCES += \
 	store/state_install.c \
 	store/state_limits.c \
 	store/state_read.c \
-	store/state_timeline.c \
+	store/state_timeline.c store/timeline_erasure.h \
 	store/tree.c \
 	store/tree.h \
 	store/tree_node.h \

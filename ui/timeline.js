@@ -4,7 +4,7 @@ import { canAll } from "./access.js";
 import { get, readLines } from "./api.js";
 import { diffLines, h, loading, replace } from "./dom.js";
 
-const TONES = { CREATED: "good", RESTORED: "good", CHANGED: "good", DELETING: "warn", DELETED: "bad", CONFLICT: "bad", FAILED: "bad" };
+const TONES = { CREATED: "good", RESTORED: "good", CHANGED: "good", DELETING: "warn", ERASED: "warn", DELETED: "bad", CONFLICT: "bad", FAILED: "bad" };
 const UNDO_VERBS = { CREATED: "delete", MODIFIED: "update", DELETING: "create", DELETED: "create" };
 
 const chip = (word) => h("span", { className: `chip ${TONES[word] || ""}` }, word.toLowerCase());

@@ -262,6 +262,7 @@ api_server_librest_a_SOURCES = \
 	api/server/history/changes.c \
 	api/server/history/content.c \
 	api/server/history/content.h \
+	api/server/history/forget.c \
 	api/server/history/object_key.c \
 	api/server/history/object_key.h \
 	api/server/history/objects.c \

@@ -36,7 +36,7 @@ struct err *call_run(char **argv) MUST_CHECK;
 
 command_run run_init, run_join, run_leave, run_reset, run_address_update, run_check, run_upgrade;
 command_run run_upgrade_cluster, run_upgrade_verb;
-command_run run_status, run_get, run_history, run_undo, run_erase, run_images;
+command_run run_status, run_get, run_history, run_undo, run_forget, run_erase, run_images;
 command_run run_token_create, run_token_list, run_token_revoke, run_user_create, run_user_list,
 	run_dashboard_login;
 command_run run_doctor, run_support;

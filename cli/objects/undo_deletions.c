@@ -124,7 +124,8 @@ static struct err *on_changes(struct rpc *r, const void *message)
 	for (size_t i = 0; i < page->n_change; i++) {
 		const Tripod__V1__Change *c = page->change[i];
 
-		if (c->name != NULL && c->revision > f->since_revision && c->time_ms >= f->since_ms &&
+		if (c->name != NULL && c->revision > f->since_revision &&
+		    c->time_ms >= f->since_ms &&
 		    (c->type == TRIPOD__V1__CHANGE__TYPE__DELETED ||
 		     c->type == TRIPOD__V1__CHANGE__TYPE__DELETING))
 			note_deletion(f, c);

@@ -8,6 +8,7 @@
  */
 #include "base/array.h"
 #include "store/database/database_sql.h"
+#include "store/timeline_erasure.h"
 
 /* The timeline expires changes by the time of their batch. */
 #define BATCHES_PER_TIMELINE 16
@@ -143,13 +144,17 @@ void database_defer(struct database *db, uint32_t delay_ms)
 	db->deferral_ms = delay_ms;
 }
 
-/* Not while disk space is short, which suspends the timeline. */
+/* Not while disk space is short, which suspends the timeline. Nor an erasure, which database_sift could drop. */
 static bool may_defer(const struct database *db, const struct machine *m)
 {
 	const struct effects *fx = &m->effects;
+	bool may = db->deferral_ms > 0 && db->pace == &database_pace_quiet && !fx->urgent &&
+		   fx->member_count == 0 &&
+		   !__atomic_load_n(&db->timeline_suspended, __ATOMIC_RELAXED);
 
-	return db->deferral_ms > 0 && db->pace == &database_pace_quiet && !fx->urgent &&
-	       fx->member_count == 0 && !__atomic_load_n(&db->timeline_suspended, __ATOMIC_RELAXED);
+	for (size_t i = 0; may && i < fx->change_count; i++)
+		may = !timeline_orders_erasure(fx->changes[i].kv);
+	return may;
 }
 
 static void raise_urge(struct database *db, const struct machine *m, enum database_urge urge)

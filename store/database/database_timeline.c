@@ -19,8 +19,10 @@
 #include <endian.h>
 
 #include "base/log.h"
+#include "base/progress.h"
 #include "store/encryption/keyring.h"
 #include "store/database/database_sql.h"
+#include "store/timeline_erasure.h"
 
 #define LOG_COMPONENT "store"
 
@@ -224,6 +226,25 @@ static struct err *add_chunk(struct database *db, struct bytes changes, bool sec
 	return NULL;
 }
 
+/* Scans all chunks. `changes` is what add_changes has not written yet, and is empty afterwards. */
+static struct err *erase_changes(struct database *db, struct bytes key, struct buf *changes,
+				 bool secret)
+{
+	const struct timeline_bounds *b = &db->mark->bounds;
+	scoped_timeline_chunk c = { 0 };
+
+	if (changes->len > 0)
+		TRY(add_chunk(db, buf_bytes(changes), secret));
+	buf_reset(changes);
+	for (int64_t id = b->removed_id; id < b->chunked_id; id = c.last_id) {
+		progress_beat();
+		TRY(database_timeline_seek(&db->sql, db->mark, id + 1, &c));
+		if (timeline_chunk_erase(&c, key))
+			TRY(replace_chunk(db, &c));
+	}
+	return NULL;
+}
+
 static void encode_change(const struct change *c, const struct change_origin *origin,
 			  int64_t applied_ms, struct buf *out)
 {
@@ -238,7 +259,10 @@ static void encode_change(const struct change *c, const struct change_origin *or
 		.applied_ms = applied_ms,
 	};
 
-	if (c->prev != NULL) {
+	if (timeline_orders_erasure(c->kv)) {
+		e.change.key = store_kv_value(c->kv);
+		e.change.origin.type = TIMELINE_ORIGIN_ERASURE;
+	} else if (c->prev != NULL) {
 		e.change.type = c->kv->version == 0 ? TIMELINE_DELETED : TIMELINE_MODIFIED;
 		e.old_revision = c->prev->mod_revision;
 		e.old_value = store_kv_value(c->prev);
@@ -263,11 +287,16 @@ static struct err *add_changes(struct database *db, const struct database_batch 
 		if (next < b->origin_count && b->origins[next].first_id <= c->id)
 			origin = &b->origins[next];
 		if (origin->type == TRIPOD__LOG__ORIGIN__TYPE__HEARTBEAT ||
-		    (c->prev == NULL && !database_timeline_keeps(b, c->kv)))
+		    (c->prev == NULL && !database_timeline_keeps(b, c->kv) &&
+		     !timeline_orders_erasure(c->kv)))
 			continue;
 		if (changes.len == 0) {
 			buf_reserve(&changes, CHUNK_BYTES);
 			buf_add(&changes, m->tail, get_tail(m).len);
+		}
+		if (timeline_orders_erasure(c->kv)) {
+			TRY(erase_changes(db, store_kv_value(c->kv), &changes, secret));
+			secret = false;
 		}
 		encode_change(c, origin, b->applied_ms, &changes);
 		secret |= c->prev != NULL && keyring_covers(db->keys.ring, store_kv_key(c->kv));
@@ -474,8 +503,9 @@ struct err *database_timeline_write(struct database *db, const struct database_b
 	old_bytes = count_bytes(db);
 	if (old_bytes == 0)
 		db->mark->bounds.oldest_ms = b->applied_ms;
-	TRY(add_changes(db, b));
-	e = expire_changes(db, b, count_bytes(db) - old_bytes);
+	e = add_changes(db, b);
+	if (e == NULL)
+		e = expire_changes(db, b, count_bytes(db) - old_bytes);
 	if (e == NULL || e->code != ERR_CORRUPT)
 		return e ?: write_mark(db, &b->meta);
 	if (sqlite3_get_autocommit(db->sql.db)) /* A damaged page has ended the transaction. */

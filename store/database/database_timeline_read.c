@@ -102,7 +102,8 @@ struct err *timeline_walk(struct timeline *t, const struct timeline_walk *w)
 		TRY(find_last_id(t, w->backwards ? w->revision : w->revision - 1, &id));
 	TRY(find_entry(t, &t->walked, w->backwards ? id : id + 1, &e));
 	for (bool stop = false; e != NULL && !stop;) {
-		if (e->hole_bytes == 0 && has_key(w->keys, e->change.key))
+		if (e->hole_bytes == 0 && !timeline_entry_is_erased(e) &&
+		    has_key(w->keys, e->change.key))
 			TRY(w->visit(w->data, &e->change, &stop));
 		TRY(w->backwards ? step_backwards(t, &e) : step_forwards(t, &e));
 	}

@@ -104,6 +104,39 @@ struct err *timeline_chunk_decode(struct timeline_chunk *c, struct bytes from, i
 	return NULL;
 }
 
+static void erase_entry(struct timeline_chunk *c, struct timeline_entry *e)
+{
+	uint8_t *end = c->bytes.data + c->bytes.len - (c->last_id - e->change.id);
+	uint8_t *name = end - e->old_value.len;
+	scoped_buf encoded = { 0 };
+
+	for (size_t i = e->change.key.len; i > 0 && e->change.key.data[i - 1] != '/'; i--)
+		name--;
+	memset(name, 0, (size_t)(end - name));
+	e->change.type = TIMELINE_CREATED;
+	e->old_revision = 0;
+	timeline_entry_encode(e, &encoded);
+	memcpy(end - encoded.len, encoded.data, encoded.len);
+}
+
+bool timeline_chunk_erase(struct timeline_chunk *c, struct bytes key)
+{
+	bool found = false;
+
+	for (struct timeline_entry *e = c->entries; e < c->entries + c->count; e++) {
+		if (e->hole_bytes == 0 && bytes_eq(e->change.key, key)) {
+			erase_entry(c, e);
+			found = true;
+		}
+	}
+	return found;
+}
+
+bool timeline_entry_is_erased(const struct timeline_entry *e)
+{
+	return e->change.key.len > 0 && e->change.key.data[e->change.key.len - 1] == '\0';
+}
+
 void timeline_chunk_deinit(struct timeline_chunk *c)
 {
 	buf_deinit(&c->bytes);

@@ -32,6 +32,12 @@ struct timeline_chunk {
 /* Replaces the content by a copy of `from`. CORRUPT unless that is one or more whole entries. */
 struct err *timeline_chunk_decode(struct timeline_chunk *c, struct bytes from,
 				  int64_t last_id) MUST_CHECK;
+/*
+ * Overwrites the changes of a key, and keeps their ids, times and owner. They become creations of a key
+ * whose last part is zeroed, which names no object. False: the chunk has none.
+ */
+bool timeline_chunk_erase(struct timeline_chunk *c, struct bytes key);
+bool timeline_entry_is_erased(const struct timeline_entry *e);
 void timeline_chunk_deinit(struct timeline_chunk *c);
 #define scoped_timeline_chunk __attribute__((cleanup(timeline_chunk_deinit))) struct timeline_chunk
 

@@ -4,7 +4,9 @@
 
 #include "store/etcd/etcd_error.h"
 
-static const char *const own_prefixes[] = { "/registry/", "/tripod/", "/tripod-" };
+#define OBJECTS_PREFIX "/registry/"
+
+static const char *const own_prefixes[] = { OBJECTS_PREFIX, "/tripod/", "/tripod-" };
 /* `tripod upgrade` takes this lock over the etcd API. Its holder can only delay upgrades. */
 static const char upgrade_lock[] = "/tripod/upgrade";
 /* The keys of the CAs and of backups are in Secrets. The settings have tokens and passwords. */
@@ -32,6 +34,13 @@ bool etcd_guard_hides(const struct keyring *ring, struct bytes key)
 	return overlaps_secrets(key, BYTES(NULL, 0)) || keyring_covers(ring, key);
 }
 
+bool etcd_guard_is_erased(const struct etcd_guard *g, struct bytes key, struct bytes range_end,
+			  int64_t revision)
+{
+	return revision > 0 && revision < g->last_erasure &&
+	       overlaps_prefix(key, range_end, BYTES_STR(OBJECTS_PREFIX));
+}
+
 struct err *etcd_guard_check_write(struct bytes key, struct bytes range_end)
 {
 	if (range_end.len == 0 && bytes_eq_str(key, upgrade_lock))
@@ -54,43 +63,47 @@ static struct err *check_use_of_values(const struct keyring *ring, struct bytes 
 	return hides ? &etcd_err_hidden_values : NULL;
 }
 
-struct err *etcd_guard_check_range(const struct keyring *ring, const Tripod__Log__Range *range)
+struct err *etcd_guard_check_range(const struct etcd_guard *g, const Tripod__Log__Range *range)
 {
-	if (range->target != TRIPOD__LOG__RANGE__TARGET__VALUE)
-		return NULL;
-	return check_use_of_values(ring, binary_bytes(range->key), binary_bytes(range->range_end));
+	const struct bytes key = binary_bytes(range->key), end = binary_bytes(range->range_end);
+
+	if (etcd_guard_is_erased(g, key, end, range->revision))
+		return &etcd_err_compacted;
+	return range->target == TRIPOD__LOG__RANGE__TARGET__VALUE
+		       ? check_use_of_values(g->ring, key, end)
+		       : NULL;
 }
 
-static struct err *check_op(const struct keyring *ring, const Tripod__Log__Op *op)
+static struct err *check_op(const struct etcd_guard *g, const Tripod__Log__Op *op)
 {
 	switch (op->op_case) {
 	case TRIPOD__LOG__OP__OP_RANGE:
-		return etcd_guard_check_range(ring, op->range);
+		return etcd_guard_check_range(g, op->range);
 	case TRIPOD__LOG__OP__OP_PUT:
 		return etcd_guard_check_write(binary_bytes(op->put->key), BYTES(NULL, 0));
 	case TRIPOD__LOG__OP__OP_DELETE_RANGE:
 		return etcd_guard_check_write(binary_bytes(op->delete_range->key),
 					      binary_bytes(op->delete_range->range_end));
 	case TRIPOD__LOG__OP__OP_TXN:
-		return etcd_guard_check_txn(ring, op->txn);
+		return etcd_guard_check_txn(g, op->txn);
 	default:
 		return &etcd_err_key_not_found;
 	}
 }
 
-struct err *etcd_guard_check_txn(const struct keyring *ring, const Tripod__Log__Txn *txn)
+struct err *etcd_guard_check_txn(const struct etcd_guard *g, const Tripod__Log__Txn *txn)
 {
 	for (size_t i = 0; i < txn->n_compare; i++) {
 		const Tripod__Log__Compare *c = txn->compare[i];
 
 		if (c->target == TRIPOD__LOG__COMPARE__TARGET__VALUE)
-			TRY(check_use_of_values(ring, binary_bytes(c->key),
+			TRY(check_use_of_values(g->ring, binary_bytes(c->key),
 						binary_bytes(c->range_end)));
 	}
 	for (size_t i = 0; i < txn->n_success; i++)
-		TRY(check_op(ring, txn->success[i]));
+		TRY(check_op(g, txn->success[i]));
 	for (size_t i = 0; i < txn->n_failure; i++)
-		TRY(check_op(ring, txn->failure[i]));
+		TRY(check_op(g, txn->failure[i]));
 	return NULL;
 }
 

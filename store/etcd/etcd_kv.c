@@ -117,8 +117,11 @@ static void handle_range(struct grpc_call *call, const ProtobufCMessage *message
 	struct kv_request *q;
 
 	metric_add(&range_count, 1);
-	if (e == NULL && etcd_of(call)->is_guarded)
-		e = etcd_guard_check_range(vault_newest(etcd_of(call)->vault), &converted);
+	if (e == NULL && etcd_of(call)->is_guarded) {
+		const struct etcd_guard guard = etcd_current_guard(etcd_of(call));
+
+		e = etcd_guard_check_range(&guard, &converted);
+	}
 	if (e != NULL) {
 		grpc_finish(call, e);
 		return;
@@ -268,7 +271,12 @@ static struct err *check_txn(struct etcd_server *server, const Tripod__Log__Txn 
 	if (tripod__log__txn__get_packed_size(txn) + COMMAND_FRAME_BYTES >
 	    (size_t)LIMIT_REQUEST_BYTES)
 		return &etcd_err_request_too_large;
-	return server->is_guarded ? etcd_guard_check_txn(vault_newest(server->vault), txn) : NULL;
+	if (server->is_guarded) {
+		const struct etcd_guard guard = etcd_current_guard(server);
+
+		return etcd_guard_check_txn(&guard, txn);
+	}
+	return NULL;
 }
 
 static void handle_txn(struct grpc_call *call, const ProtobufCMessage *message)

@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "store/timeline_erasure.h"
 #include "store/etcd/etcd_service.h"
 
 #define LOG_COMPONENT "etcd"
@@ -147,6 +148,12 @@ static const struct grpc_service *const services[] = {
 	&etcd_kv_service,      &etcd_watch_service,       &etcd_lease_service,
 	&etcd_cluster_service, &etcd_maintenance_service, &etcd_auth_service,
 };
+
+struct etcd_guard etcd_current_guard(const struct etcd_server *server)
+{
+	return (struct etcd_guard){ vault_newest(server->vault),
+				    timeline_last_erasure(server->store) };
+}
 
 static bool hides_value(const void *vault, struct bytes key)
 {

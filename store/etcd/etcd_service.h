@@ -53,6 +53,8 @@ static inline struct etcd_server *etcd_of(const struct grpc_call *call)
 {
 	return call->user;
 }
+/* For a server that is_guarded. */
+struct etcd_guard etcd_current_guard(const struct etcd_server *server);
 /* Ids and term for an answer's header; the term may be some milliseconds old. Borrowed until the
  * next call. */
 const struct etcd_header *etcd_header(struct etcd_server *server);

@@ -385,6 +385,13 @@ static void watch_open(struct stream *s, const Etcdserverpb__WatchCreateRequest 
 	if (w->progress_notify && !loop_timer_active(&s->notify))
 		loop_timer_start(&s->notify, s->server->progress_notify_ms);
 	send_head(s, &(struct etcd_watch_head){ .revision = now, .watch_id = id, .created = true });
+	if (s->server->is_guarded) {
+		const struct etcd_guard guard = etcd_current_guard(s->server);
+
+		if (etcd_guard_is_erased(&guard, range->key, range->range_end,
+					 request->start_revision))
+			on_cancel(w->cursor, &etcd_err_compacted, guard.last_erasure);
+	}
 }
 
 static void handle_create(struct stream *s, const Etcdserverpb__WatchCreateRequest *request)

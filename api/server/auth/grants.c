@@ -89,9 +89,10 @@ static struct period read_present_period(const struct grant_question *q, const c
 static const struct periods *find_allowing(struct inquiry *x, const struct rbac_object *b)
 {
 	const struct grant_question *q = x->q;
-	const char *key = strcmp(b->role_kind, "ClusterRole") == 0
-				  ? arena_printf(&x->arena, KEYS_CLUSTER_ROLES "%s", b->role_name)
-				  : arena_printf(&x->arena, KEYS_ROLES "%s/%s", b->ns, b->role_name);
+	const char *key =
+		strcmp(b->role_kind, "ClusterRole") == 0
+			? arena_printf(&x->arena, KEYS_CLUSTER_ROLES "%s", b->role_name)
+			: arena_printf(&x->arena, KEYS_ROLES "%s/%s", b->ns, b->role_name);
 	struct periods *found = map_get(&x->allowing, BYTES_STR(key));
 	const struct grant_version *v;
 	const struct rbac_rules *rules;

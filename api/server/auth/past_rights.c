@@ -12,6 +12,7 @@
 #include "api/server/auth/grants.h"
 #include "api/server/login/login.h"
 #include "api/server/state/state_call.h"
+#include "store/timeline_erasure.h"
 
 /* 0: there is no such key. */
 static int64_t read_creation(const struct api_server *s, const char *key)
@@ -104,6 +105,11 @@ struct err *rights_check_revision(const struct api_request *r, int64_t revision)
 {
 	scoped_arena a = { 0 };
 
+	if (revision < timeline_last_erasure(api_store(r->server)))
+		return status_new(ERR_COMPACTED, 410, "Expired", 0,
+				  "too old resource version: %lld is older than the last erasure "
+				  "of an object's past",
+				  (long long)revision);
 	if (revision >= rights_find_start(r, state_authorized_attributes(r, &a), NULL, revision))
 		return NULL;
 	return status_new(ERR_COMPACTED, 410, "Expired", 0,

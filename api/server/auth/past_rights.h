@@ -7,7 +7,10 @@
 
 struct former_grants;
 
-/* Whether the user may do everything. Such a user could take any identity, and so sees all of the past. */
+/*
+ * api_has_all_rights without webhooks, for which a watch cannot wait. Such a user could take any identity, and
+ * so sees all of the past.
+ */
 bool rights_are_unlimited(const struct api_request *r);
 /*
  * The first revision whose state the user may read, with a right for `at` that authorization has
@@ -16,13 +19,14 @@ bool rights_are_unlimited(const struct api_request *r);
 int64_t rights_find_start(const struct api_request *r, struct attributes at,
 			  const struct former_grants *former, int64_t oldest);
 /*
- * For a list or watch that is about to show the state of this revision. COMPACTED if its right is younger,
- * upon which a client lists again. It cannot wait for the timeline, so any change of the role or
- * binding counts as a new grant.
+ * For a list or watch that is about to show the state of this revision. COMPACTED if its right or the last
+ * erasure is younger, upon which a client lists again. It cannot wait for the timeline, so any change of the
+ * role or binding counts as a new grant.
  */
 struct err *rights_check_revision(const struct api_request *r, int64_t revision) MUST_CHECK;
 /* The same for the first event of a watch, which may also show the state before it. */
-static inline struct err *rights_check_event(const struct api_request *r, const struct store_event *e)
+static inline struct err *rights_check_event(const struct api_request *r,
+					     const struct store_event *e)
 {
 	return rights_check_revision(r, e->kv->mod_revision - (e->prev != NULL));
 }

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/map.h"
 #include "base/progress.h"
+#include "store/timeline_erasure.h"
 
 #define PAGE_BYTES         ((size_t)1 << 20)
 #define PAGE_DECODED_BYTES ((size_t)64 << 20) /* Bounds the time of a page. */
@@ -70,6 +71,8 @@ static bool is_visible(struct change_search *h, const struct timeline_change *c,
 
 static Tripod__V1__Change__Type classify_change(const struct timeline_change *c)
 {
+	if (timeline_is_erasure(c))
+		return TRIPOD__V1__CHANGE__TYPE__ERASED;
 	if (c->type == TIMELINE_CREATED)
 		return TRIPOD__V1__CHANGE__TYPE__CREATED;
 	if (c->type == TIMELINE_DELETED)
@@ -153,6 +156,8 @@ static struct err *describe_entry(struct change_search *h, struct timeline *t, s
 	struct arena *a = &h->scratch;
 	struct value before, after;
 
+	if (e->change.type == TRIPOD__V1__CHANGE__TYPE__ERASED)
+		return NULL;
 	TRY(search_object(a, t, e->key, e->id, &before));
 	TRY(search_object(a, t, e->key, e->next_id, &after));
 	if (metadata_is_deleting(&after) && !metadata_is_deleting(&before))
@@ -246,7 +251,7 @@ static void on_found(struct past_search *s, struct err *e)
 
 static struct err *read_request(struct change_search *h, const Tripod__V1__HistoryRequest *q)
 {
-	TRY(search_admit(h->search.r, "/tripod.v1.State/History", q->name, &h->name));
+	TRY(search_admit(h->search.r, "/tripod.v1.State/History", NULL, q->name, &h->name));
 	if (q->limit < 0 || q->revision < 0)
 		return err_new(ERR_BAD_REQUEST, "limit and revision must not be negative");
 	/* So that the audit log shows who has read them. */

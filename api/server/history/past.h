@@ -10,15 +10,17 @@
 #include "proto/out/tripod/state.pb-c.h"
 
 struct past_output {
-	/* A HistoryResponse or an UndoStep; borrowed. */
+	/* A HistoryResponse, an UndoStep or a ForgetResponse; borrowed. */
 	void (*send)(struct api_request *r, const ProtobufCMessage *message);
 	void (*end)(struct api_request *r, struct err *e); /* Owns the error; NULL = success. */
 };
-/* These two authenticate and authorize a request of state_call_new. `out` must be static. */
+/* These three authenticate and authorize a request of state_call_new. `out` must be static. */
 void past_list_changes(struct api_request *r, const Tripod__V1__HistoryRequest *q,
 		       const struct past_output *out);
 void past_undo(struct api_request *r, const Tripod__V1__UndoRequest *q,
 	       const struct past_output *out);
+void past_forget(struct api_request *r, const Tripod__V1__ForgetRequest *q,
+		 const struct past_output *out);
 
 struct past_objects {
 	const char *at;                  /* As in GetAtRequest. */

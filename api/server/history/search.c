@@ -101,7 +101,9 @@ static struct err *read_former_grants(const struct api_request *r, struct timeli
 	const char *slash = ns[0] != '\0' ? "/" : "";
 	scoped_arena a = { 0 };
 	struct grant_walk w = {
-		r, t, found,
+		r,
+		t,
+		found,
 		{ BYTES_STR(KEYS_CLUSTER_ROLES), BYTES_STR(KEYS_CLUSTER_ROLE_BINDINGS),
 		  BYTES_STR(arena_printf(&a, KEYS_ROLES "%s%s", ns, slash)),
 		  BYTES_STR(arena_printf(&a, KEYS_ROLE_BINDINGS "%s%s", ns, slash)) }
@@ -137,7 +139,7 @@ static struct err *check_name(struct arena *a, const struct object_name *n)
 	return k == NULL ? NULL : object_key_check_history(object_key_make(a, n), n->resource);
 }
 
-struct err *search_admit(struct api_request *r, const char *path,
+struct err *search_admit(struct api_request *r, const char *path, const char *verb,
 			 const Tripod__V1__ResourceName *sent, struct object_name *ret)
 {
 	static const Tripod__V1__ResourceName none = TRIPOD__V1__RESOURCE_NAME__INIT;
@@ -148,7 +150,7 @@ struct err *search_admit(struct api_request *r, const char *path,
 				     arena_strdup(r->a, sent->resource),
 				     arena_strdup(r->a, sent->namespace_),
 				     arena_strdup(r->a, sent->name) };
-	r->at = make_attributes(ret->name[0] != '\0' ? "get" : "list", ret);
+	r->at = make_attributes(verb ?: ret->name[0] != '\0' ? "get" : "list", ret);
 	r->at.name = ret->name;
 	r->at.path = path;
 	if (object_name_is(ret, "namespaces"))

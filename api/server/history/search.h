@@ -27,8 +27,8 @@ struct past_search {
 	int64_t start; /* As search_find_list_start, for the request. 0 if it names no resource. */
 	const struct former_grants *former;
 };
-/* Authenticates, and checks the name. sent may be NULL; *ret is a copy. */
-struct err *search_admit(struct api_request *r, const char *path,
+/* Authenticates, and checks the name. sent may be NULL; *ret is a copy. verb NULL: get or list. */
+struct err *search_admit(struct api_request *r, const char *path, const char *verb,
 			 const Tripod__V1__ResourceName *sent, struct object_name *ret) MUST_CHECK;
 /* Demands the right to read what is named, and runs work() behind a read barrier.
  * The request lives until search_end. */

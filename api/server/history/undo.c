@@ -70,10 +70,10 @@ static struct err *summarize_failures(const struct undo *u)
 			"the undo is incomplete: conflicts or failures for %zu of its objects",
 			u->failures + u->plan.unreadable);
 	if (u->plan.unreadable > 0)
-		return err_new(
-			ERR_FORBIDDEN,
-			"the undo is incomplete: you may not list %zu of the deleted objects, or could not when they were deleted",
-			u->plan.unreadable);
+		return err_new(ERR_FORBIDDEN,
+			       "the undo is incomplete: you may not list %zu of the deleted "
+			       "objects, or could not when they were deleted",
+			       u->plan.unreadable);
 	return NULL;
 }
 
@@ -298,7 +298,7 @@ void past_undo(struct api_request *r, const Tripod__V1__UndoRequest *q,
 		.show_secrets = q->show_secrets,
 		.revision = q->revision
 	};
-	e = search_admit(r, "/tripod.v1.State/Undo", q->name, &u->plan.root.name);
+	e = search_admit(r, "/tripod.v1.State/Undo", NULL, q->name, &u->plan.root.name);
 	if (e == NULL && u->plan.root.name.name[0] == '\0')
 		e = err_new(ERR_BAD_REQUEST, "name.name is required");
 	/* The right to impersonate may be limited to reading, which is all that was checked. */

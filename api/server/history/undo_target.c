@@ -8,6 +8,7 @@
  */
 #include "api/machinery/metadata.h"
 #include "api/server/history/undo.h"
+#include "store/timeline_erasure.h"
 
 struct target_walk {
 	struct undo_plan *plan;
@@ -67,10 +68,14 @@ static struct err *visit_change(void *data, const struct timeline_change *c, boo
 {
 	struct target_walk *w = data;
 
-	if (c->revision <= w->plan->search.start) {
+	if (c->revision <= w->plan->search.start ||
+	    (timeline_is_erasure(c) && w->state == TARGET_BEFORE_CREATION)) {
 		*ret_stop = true;
 		return NULL;
 	}
+	if (timeline_is_erasure(c))
+		return err_new(ERR_PRECONDITION, "its changes up to revision %lld were erased",
+			       (long long)c->revision);
 	if (w->state == TARGET_BEFORE_CREATION)
 		return err_new(ERR_PRECONDITION,
 			       "it was deleted and created again; to get the earlier object back, "
@@ -101,8 +106,7 @@ static struct err *visit_namesake(void *data, const struct timeline_change *c, b
 	struct namesake_walk *w = data;
 	struct undo_plan *p = w->plan;
 
-	*ret_stop =
-		p->earlier_count == UNDO_EARLIER_MAX || c->revision <= p->search.start;
+	*ret_stop = p->earlier_count == UNDO_EARLIER_MAX || c->revision <= p->search.start;
 	if (*ret_stop || c->revision >= w->before)
 		return NULL;
 	if (c->type == TIMELINE_DELETED)

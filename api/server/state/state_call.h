@@ -101,6 +101,7 @@ void state_get_at(struct grpc_call *call, const ProtobufCMessage *message);
 void state_list_at(struct grpc_call *call, const ProtobufCMessage *message);
 void state_history(struct grpc_call *call, const ProtobufCMessage *message);
 void state_undo(struct grpc_call *call, const ProtobufCMessage *message);
+void state_forget(struct grpc_call *call, const ProtobufCMessage *message);
 void state_watch(struct grpc_call *call, const ProtobufCMessage *message);
 void state_watch_writable(struct grpc_call *call);
 void state_apply_object(struct grpc_call *call, const ProtobufCMessage *message);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: tripod.v1.State/History and Undo, on api/server/history.
+ * wiring: tripod.v1.State/History, Undo and Forget, on api/server/history.
  */
 #include "api/server/history/past.h"
 #include "api/server/state/state_call.h"
@@ -26,4 +26,10 @@ void state_history(struct grpc_call *call, const ProtobufCMessage *message)
 void state_undo(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	past_undo(&state_call_attach(call)->r, (const Tripod__V1__UndoRequest *)message, &output);
+}
+
+void state_forget(struct grpc_call *call, const ProtobufCMessage *message)
+{
+	past_forget(&state_call_attach(call)->r, (const Tripod__V1__ForgetRequest *)message,
+		    &output);
 }

@@ -119,6 +119,13 @@ static const struct grpc_method methods[] = {
 		.on_message = state_undo,
 		.on_done = state_call_done,
 	},
+	{
+		.path = "/tripod.v1.State/Forget",
+		.request = &tripod__v1__forget_request__descriptor,
+		.response = &tripod__v1__forget_response__descriptor,
+		.on_message = state_forget,
+		.on_done = state_call_done,
+	},
 };
 
 const struct grpc_service api_state_service = {

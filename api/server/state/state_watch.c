@@ -53,7 +53,7 @@ struct state_stream {
 	struct initial_objects *initial; /* NULL: the watch sends changes. */
 	struct held_batch *held;         /* NULL: none. */
 	int64_t opened; /* Events up to this revision are of the past; 0: the right reaches them. */
-	bool blocked;     /* The stream is full; on_writable continues. */
+	bool blocked;   /* The stream is full; on_writable continues. */
 };
 
 static struct arena *scratch_of(const struct state_stream *w)

@@ -17,8 +17,7 @@ static struct store_kv *store_version(struct arena *a, const struct version *v)
 	const char *kind = v->role == NULL ? "ClusterRole"
 			   : v->ns == NULL ? "ClusterRoleBinding"
 					   : "RoleBinding";
-	const struct type t =
-		schema_type_gvk(BYTES_STR(RBAC_GROUP "/v1"), BYTES_STR(kind));
+	const struct type t = schema_type_gvk(BYTES_STR(RBAC_GROUP "/v1"), BYTES_STR(kind));
 	scoped_buf json = { 0 }, key = { 0 }, stored = { 0 };
 	struct store_kv *kv;
 	struct value object;
@@ -27,7 +26,8 @@ static struct store_kv *store_version(struct arena *a, const struct version *v)
 		   v->ns ?: "");
 	if (v->role == NULL)
 		buf_printf(&json,
-			   "\"rules\":[{\"verbs\":[\"get\"],\"apiGroups\":[\"\"],\"resources\":[\"%s\"]}]}",
+			   "\"rules\":[{\"verbs\":[\"get\"],\"apiGroups\":[\"\"],\"resources\":[\"%"
+			   "s\"]}]}",
 			   v->content);
 	else
 		buf_printf(&json,
@@ -104,10 +104,16 @@ TEST(grants, a_right_reaches_back_to_its_last_break)
 		{ "an overlap", 10, { role, bound, { 10, 25, "old", "ann", "r", "shop" } } },
 		{ "two bindings", 10, { role, bound, { 10, NOW, "c", "ann", "r", "shop" } } },
 		{ "another namespace", 20, { role, bound, { 10, 25, "b", "ann", "r", "yard" } } },
-		{ "a changed role", 20, { { 30, NOW, "r", "*" }, { 1, 30, "r", "secrets" }, bound } },
+		{ "a changed role",
+		  20,
+		  { { 30, NOW, "r", "*" }, { 1, 30, "r", "secrets" }, bound } },
 		{ "an added rule", 30, { { 30, NOW, "r", "*" }, { 1, 30, "r", "pods" }, bound } },
-		{ "a weaker role before", 20,
-		  { role, bound, { 1, NOW, "view", "pods" }, { 10, 20, "b", "ann", "view", "shop" } } },
+		{ "a weaker role before",
+		  20,
+		  { role,
+		    bound,
+		    { 1, NOW, "view", "pods" },
+		    { 10, 20, "b", "ann", "view", "shop" } } },
 		{ "an earlier namespace", 5, { role, { 2, NOW, "b", "ann", "r", "shop" } } },
 		{ "all namespaces", 2, { role, bound, { 2, 21, "b", "ann", "r" } } },
 		{ "an older group", 8, { role, { 2, NOW, "b", "devs", "r" } } },

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "store/database/database_sql.h"
+#include "store/timeline_erasure.h"
 #include "tests/lib/test.h"
 #include "tests/unit/store/state_fixture.h"
 
@@ -15,7 +16,7 @@ static struct fixture f;
 
 static bool keeps_key(struct bytes key)
 {
-	return key.data[0] != 'L';
+	return key.data[0] != 'L' && key.data[0] != '/';
 }
 
 static void open_with(int64_t bytes_max)
@@ -162,6 +163,57 @@ TEST(database_timeline, gives_each_change_its_own_origin)
 	write_at(now_ms(), op_delete(&f, "a", "c"));
 	CHECK_STR(ask_timeline(0, 0), "+a:ann +b: ~a:ann -a:ann -b:ann ");
 	fixture_close(&f);
+}
+
+TEST(database_timeline, erases_the_past_of_one_key)
+{
+	scoped_buf large = { 0 };
+	int64_t early, erased;
+
+	for (int i = 0; i < 10000; i++)
+		buf_add_str(&large, "sesame ");
+	open_with(1 << 20);
+	put_now("d/b", "1");
+	put_now("d/a", arena_text(&f.arena, buf_bytes(&large)));
+	early = put_now("d/a", "sesame");
+	fixture_run(&f, 1000);
+	put_now("d/b", "2");
+	put_now("d/a", "clean"); /* In the batch of the erasure. */
+	erased = put_now(TIMELINE_ERASURE_KEY, "d/a");
+	put_now("d/a", "later");
+	for (int round = 0; round < 2; round++) {
+		CHECK_STR(ask_timeline(0, 0), "+d/b:ann ~d/b:ann +d/a:ann ~d/a:ann ");
+		CHECK_STR(ask_timeline(early, 0), "d/b=1 ");
+		CHECK_STR(ask_timeline(erased, 0), "d/a=clean d/b=2 ");
+		fixture_crash(&f);
+	}
+	fixture_close(&f);
+}
+
+TEST(database_timeline, an_erased_change_has_no_value_and_keeps_its_id)
+{
+	struct timeline_entry e = { .change = { .type = TIMELINE_DELETED,
+						.origin = { .user = (char *)"ann" } },
+				    .old_revision = 1,
+				    .old_value = BYTES_STR("sesame") };
+	scoped_timeline_chunk c = { 0 }, again = { 0 };
+	scoped_buf bytes = { 0 };
+
+	e.change.key = BYTES_STR("d/root");
+	timeline_entry_encode(&e, &bytes);
+	e.change.key = BYTES_STR("d/roof");
+	e.old_value = BYTES_STR("public");
+	timeline_entry_encode(&e, &bytes);
+	CHECK_OK(timeline_chunk_decode(&c, buf_bytes(&bytes), 1000));
+	CHECK(!timeline_chunk_erase(&c, BYTES_STR("d/roo")));
+	CHECK(timeline_chunk_erase(&c, BYTES_STR("d/root")));
+	CHECK(memmem(c.bytes.data, c.bytes.len, "sesame", 6) == NULL);
+	CHECK(memmem(c.bytes.data, c.bytes.len, "root", 4) == NULL);
+	CHECK_OK(timeline_chunk_decode(&again, buf_bytes(&c.bytes), 1000));
+	CHECK_INT(again.entries[0].change.id, c.entries[0].change.id);
+	CHECK(timeline_entry_is_erased(&again.entries[0]));
+	CHECK(bytes_eq_str(timeline_owner_of(again.entries[0].change.key), "d"));
+	CHECK(bytes_eq_str(again.entries[1].old_value, "public"));
 }
 
 TEST(database_timeline, refuses_times_that_are_in_doubt)

@@ -7,6 +7,8 @@
 
 #define TO_THE_END "\\0"
 
+static const struct etcd_guard plain = { .last_erasure = 10 };
+
 static struct bytes read_end(const char *text)
 {
 	return strcmp(text, TO_THE_END) == 0 ? BYTES("\0", 1) : BYTES_STR(text);
@@ -85,8 +87,31 @@ TEST(etcd_guard, hides_secrets_and_what_is_encrypted)
 
 		CHECK_INT(etcd_guard_hides(NULL, BYTES_STR(rows[i].key)), rows[i].without_ring);
 		CHECK_INT(etcd_guard_hides(ring, BYTES_STR(rows[i].key)), rows[i].with_ring);
-		CHECK_INT(etcd_guard_check_range(NULL, &sorted) != NULL, rows[i].without_ring);
-		CHECK_INT(etcd_guard_check_range(ring, &sorted) != NULL, rows[i].with_ring);
+		CHECK_INT(etcd_guard_check_range(&plain, &sorted) != NULL, rows[i].without_ring);
+		CHECK_INT(etcd_guard_check_range(&(struct etcd_guard){ ring }, &sorted) != NULL,
+			  rows[i].with_ring);
+	}
+}
+
+TEST(etcd_guard, objects_from_before_an_erasure_count_as_compacted)
+{
+	static const struct {
+		const char *key;
+		int64_t revision;
+		bool is_refused;
+	} rows[] = {
+		{ "/registry/pods/a/b", 9, true },
+		{ "/registry/pods/a/b", 10, false },
+		{ "/registry/pods/a/b", 0, false },
+		{ "/elsewhere", 9, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const Tripod__Log__Range range = { .key = DATA(rows[i].key),
+						   .revision = rows[i].revision };
+
+		CHECK(etcd_guard_check_range(&plain, &range) ==
+		      (rows[i].is_refused ? &etcd_err_compacted : NULL));
 	}
 }
 
@@ -103,11 +128,11 @@ TEST(etcd_guard, checks_the_nested_branch_of_a_transaction)
 	const Tripod__Log__Txn txn = { .n_failure = 1,
 				       .failure = (Tripod__Log__Op *[]){ &nested } };
 
-	CHECK_OK(etcd_guard_check_txn(NULL, &txn));
+	CHECK_OK(etcd_guard_check_txn(&plain, &txn));
 	put.key = DATA("/tripod/hold");
-	CHECK(etcd_guard_check_txn(NULL, &txn) == &etcd_err_own_keys);
+	CHECK(etcd_guard_check_txn(&plain, &txn) == &etcd_err_own_keys);
 	compare.target = TRIPOD__LOG__COMPARE__TARGET__VALUE;
-	CHECK(etcd_guard_check_txn(NULL, &txn) == &etcd_err_hidden_values);
+	CHECK(etcd_guard_check_txn(&plain, &txn) == &etcd_err_hidden_values);
 }
 
 TEST(etcd_guard, a_database_is_sealed_once_it_is_rewritten_for_secrets)
