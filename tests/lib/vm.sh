@@ -13,9 +13,11 @@ vm_namespace=tripod-vm-$$
 vm_api=https://127.0.0.1:6443
 vm_suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 vm_pid=
+vm_run_s=900 # The limit of one vm_run.
 vm_parameters='rw console=ttyS0 quiet net.ifnames=0 mitigations=off tsc=reliable clocksource=tsc'
 # Without the processor's support, /dev/kvm may open and then fail at the guest's first unusual instruction.
-if grep -qwE 'vmx|svm' /proc/cpuinfo; then
+vm_has_kvm() { grep -qwE 'vmx|svm' /proc/cpuinfo; }
+if vm_has_kvm; then
 	vm_processor=(-accel kvm -accel tcg -cpu 'max,-avx,-avx2')
 else
 	# A plain model: QEMU emulates the string instructions, which newer ones announce as fast, a byte at a time.
@@ -27,6 +29,14 @@ else
 	# BogoMIPS are twice the frequency in MHz.
 	vm_parameters+=$(awk '$1 == "bogomips" { printf " tsc_early_khz=%d", $3 * 500; exit }' /proc/cpuinfo)
 fi
+
+# For tests of deadlines, before vm_boot. An emulated machine's clock then advances by one nanosecond for each instruction, so its programs
+# see a processor of 1 GHz, however slow the emulation and however busy this machine is.
+vm_count_instructions() {
+	vm_has_kvm && return
+	vm_processor+=(-icount shift=0)
+	vm_parameters+=' tsc_early_khz=1000000'
+}
 
 vm_unpack() {
 	local name
@@ -74,12 +84,12 @@ in_vm_namespace() {
 vm_run() { # COMMANDS [ADDRESS]
 	in_vm_namespace python3 -Sc '
 import shlex, socket, sys
-with socket.create_connection((sys.argv[2], 23), 900) as s:
+with socket.create_connection((sys.argv[2], 23), int(sys.argv[3])) as s:
     # busybox nc ignores SIGCHLD, and programs that inherit that cannot wait for their children.
     s.sendall(f"env --default-signal bash -c {shlex.quote(sys.argv[1])} </dev/null >/run/output.$$ 2>&1; s=$?; cat /run/output.$$; printf :$s; exit\n".encode())
     output, found, status = s.makefile().read().rpartition(":")
 print(output, end="")
-sys.exit(int(status) if found else 255)' "$1" "${2:-127.0.0.1}"
+sys.exit(int(status) if found else 255)' "$1" "${2:-127.0.0.1}" "$vm_run_s"
 }
 vm_answers() { # [ADDRESS]
 	timeout 10 ip netns exec "$vm_namespace" bash -c 'exec 3<>/dev/tcp/$0/23 && echo "echo up; exit" >&3 && grep -q up <&3' "${1:-127.0.0.1}"
