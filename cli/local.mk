@@ -9,7 +9,7 @@ cli_libcli_a_SOURCES = \
 	cli/access/dashboard.c \
 	cli/access/token.c \
 	cli/access/user.c \
-	cli/access/user_list.c \
+	cli/access/users.c \
 	cli/backups/actions.h \
 	cli/backups/age.c \
 	cli/backups/age.h \
