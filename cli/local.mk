@@ -6,6 +6,11 @@ cli_libcli_a_SOURCES = \
 	cli/access/account.h \
 	cli/access/colleague.c \
 	cli/access/colleague.h \
+	cli/access/credential_client.c \
+	cli/access/credential_client.h \
+	cli/access/credential_file.c \
+	cli/access/credential_table.c \
+	cli/access/credentials.c \
 	cli/access/dashboard.c \
 	cli/access/token.c \
 	cli/access/user.c \
@@ -25,6 +30,8 @@ cli_libcli_a_SOURCES = \
 	cli/backups/restore.c \
 	cli/backups/review.c \
 	cli/backups/review.h \
+	cli/backups/revocations.c \
+	cli/backups/revocations.h \
 	cli/backups/save.c \
 	cli/backups/source.c \
 	cli/backups/source.h \

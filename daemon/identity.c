@@ -470,6 +470,20 @@ struct err *identity_renew_clients(const char *pki)
 	return NULL;
 }
 
+struct err *identity_replace_client(const char *pki, const char *name)
+{
+	scoped_free char *cert = mem_printf("%s/%s.crt", pki, name);
+	scoped_free char *key = mem_printf("%s/%s.key", pki, name);
+	size_t i = 0;
+
+	while (strcmp(clients[i].file, name) != 0) {
+		i++;
+		ASSERT(i < ARRAY_SIZE(clients));
+	}
+	return issue_client(pki, clients[i].authority, clients[i].common_name,
+			    clients[i].organization, false, cert, key);
+}
+
 /* Copies one line of a kubeconfig, with the current content of the file that it embeds. */
 static struct err *copy_line(const char *pki, struct bytes line, struct buf *out)
 {

@@ -62,8 +62,10 @@ const char *const *identity_shared_files(void);
 bool identity_is_due(const char *pki, const char *ca, const char *cert);
 /* Renews the client certificates of the directory that should be replaced. Their keys stay. */
 struct err *identity_renew_clients(const char *pki) MUST_CHECK;
+/* Gives "admin" or "etcd-client" a new key and certificate. Not for two processes at once. */
+struct err *identity_replace_client(const char *pki, const char *name) MUST_CHECK;
 /*
- * Renews the client certificates of the directory as above and puts the current ones,
+ * Renews the client certificates of the directory that should be replaced, and puts the current ones,
  * and the current CA, into a kubeconfig that identity_write_kubeconfig wrote. Everything else in it
  * stays. *ret_changed: it was replaced.
  */

@@ -125,6 +125,14 @@ master_libmaster_a_SOURCES = \
 	master/keys/key_sync.c \
 	master/keys/key_sync.h \
 	master/keys/seal.c \
+	master/credentials/expulsion.c \
+	master/credentials/expulsion.h \
+	master/credentials/inventory.c \
+	master/credentials/keeper.c \
+	master/credentials/keeper.h \
+	master/credentials/own.c \
+	master/credentials/requests.c \
+	master/credentials/saving.c \
 	master/machines/inventory.c \
 	master/machines/machines.h \
 	master/machines/removal.c \

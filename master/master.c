@@ -50,6 +50,7 @@
 #include "master/certificates.h"
 #include "master/cloud/component.h"
 #include "master/control/control.h"
+#include "master/credentials/keeper.h"
 #include "master/encryption/keeper.h"
 #include "master/join_authority.h"
 #include "master/keys/key_files.h"
@@ -115,6 +116,7 @@ struct master {
 	struct encryption_keeper encryption;
 	struct master_peers peers;
 	struct orders_keeper orders;
+	struct credentials_keeper credentials;
 	struct backup_schedule *backups;
 	struct health_monitor *health;
 	struct notifier *notifier;
@@ -226,7 +228,8 @@ static void on_broadcast(void *data, struct bytes payload)
 	struct master *m = data;
 	struct err *e;
 
-	if (relay_serve(&m->orders, payload))
+	if (relay_serve(&m->orders, payload) ||
+	    credentials_keeper_receive(&m->credentials, payload))
 		return;
 	e = session_table_receive(m->sessions, payload, loop_now_ms(m->store_loop));
 	if (e != NULL)
@@ -487,11 +490,26 @@ static struct err *keep_encryption(struct master *m)
 	return encryption_keeper_start(&m->encryption);
 }
 
+static void on_revocation(void *data)
+{
+	struct master *m = data;
+
+	master_servers_expel(m->servers);
+}
+
+static void keep_credentials(struct master *m)
+{
+	m->credentials = (struct credentials_keeper){ m->store,   m->auth,       m->auth_loop,
+						      &m->config, on_revocation, m };
+	credentials_keeper_start(&m->credentials);
+}
+
 static void keep_orders(struct master *m)
 {
 	m->orders = (struct orders_keeper){ .store = m->store,
 					    .loop = m->auth_loop,
 					    .sessions = m->sessions,
+					    .credentials = &m->credentials,
 					    .name = m->config.name,
 					    .dir = m->config.dir };
 	orders_keeper_init(&m->orders);
@@ -551,6 +569,7 @@ static struct err *open_all(struct master *m, const char *config_path)
 	store_broadcast_watch(m->store, on_broadcast, m);
 	TRY(open_auth(m));
 	open_health(m);
+	keep_credentials(m);
 	keep_orders(m);
 	TRY(open_control(m));
 	TRY(follow_settings(m));
@@ -591,6 +610,7 @@ static void on_close_auth(struct loop_post *post)
 	for (size_t i = 0; i < ARRAY_SIZE(watched_keys); i++)
 		prefix_watch_stop(&m->watches[i]);
 	master_settings_stop(&m->settings);
+	credentials_keeper_stop(&m->credentials);
 	auth_close(m->auth);
 	sem_post(&m->closed);
 }
@@ -690,6 +710,7 @@ static void close_all(struct master *m)
 	buf_deinit(&m->root_ca);
 	buf_deinit(&m->front_proxy_ca);
 	session_table_free(m->sessions);
+	credentials_keeper_deinit(&m->credentials);
 	custom_kinds_free(m->kinds);
 	old_certificates_free(m->old_certificates);
 	old_certificates_free(m->old_etcd_certificates);
@@ -732,6 +753,7 @@ static void on_wake(void *data)
 	if (m->is_held && !atomic_exchange(&m->is_hold_posted, true))
 		loop_post(m->store_loop, &m->hold_post, on_hold_post);
 	master_keys_update(&m->keys);
+	credentials_keep_own(&m->credentials);
 	master_names_update(m->store, &m->certificates);
 	master_peers_save(&m->peers);
 	orders_keeper_wake(&m->orders);
@@ -748,6 +770,7 @@ static void on_minute(void *data)
 	on_wake(m); /* Again after an error. */
 	master_certificates_renew(&m->certificates, m->store);
 	master_certificates_check_expiry(&m->certificates);
+	credentials_save(&m->credentials);
 }
 
 static enum daemon_end run_until_signal(struct master *m)

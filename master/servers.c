@@ -5,10 +5,12 @@
 
 #include "api/server/aggregate/documents.h"
 #include "api/server/auth/old_certificates.h"
+#include "api/server/credentials/check.h"
 #include "api/server/long_request.h"
 #include "base/os/system_clock.h"
 #include "daemon/daemon.h"
 #include "daemon/version.h"
+#include "master/credentials/expulsion.h"
 #include "master/dismissal.h"
 #include "master/servers.h"
 #include "store/etcd/etcd_server.h"
@@ -24,6 +26,7 @@ struct server_loop {
 	struct api_server *api;
 	struct etcd_server *etcd;   /* NULL: none. */
 	struct dismissal dismissal; /* With `etcd`. */
+	struct expulsion expulsion; /* The same. */
 	struct loop_post close_post;
 	int open_servers;
 };
@@ -94,10 +97,18 @@ static struct err *set_api_addresses(const struct master_servers_config *s,
 	return NULL;
 }
 
-/* Clients of the etcd API with certificates of an earlier CA. */
-static void on_etcd_client(void *data, const struct tls_peer *peer)
+/* Health and status also describe a master that has not caught up. */
+static struct err *check_etcd_client(void *data, const struct http_exchange *x)
 {
-	old_certificates_note(data, peer, system_wall_s());
+	const struct master_servers_config *c = data;
+	struct credential_check *check = auth_credentials(c->auth);
+	const int64_t now_s = system_wall_s();
+
+	TRY(credential_check_certificate(check, x->conn, true, now_s));
+	old_certificates_note(c->old_etcd_certificates, conn_peer(x->conn), now_s);
+	if (!grpc_is_call(x) || bytes_eq_str(x->path, "/etcdserverpb.Maintenance/Status"))
+		return NULL;
+	return credential_check_informed(check, loop_now_ms(x->loop));
 }
 
 static struct err *open_client_loop(struct master_servers *s, struct server_loop *l)
@@ -108,8 +119,8 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 					   .tls = c->certificates->tls[CERTIFICATE_ETCD],
 					   .is_guarded = !c->config->store_only,
 					   .vault = c->vault,
-					   .on_client = on_etcd_client,
-					   .data = c->old_etcd_certificates };
+					   .check_client = check_etcd_client,
+					   .data = &s->config };
 
 	api.long_requests = s->long_requests;
 	api.join = c->join;
@@ -130,6 +141,8 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 	l->open_servers++;
 	l->dismissal = (struct dismissal){ c, l->loop, l->api, l->etcd };
 	dismissal_start(&l->dismissal);
+	l->expulsion = (struct expulsion){ c->store, l->loop, l->api, l->etcd };
+	expulsion_start(&l->expulsion);
 	return NULL;
 }
 
@@ -192,6 +205,12 @@ void master_servers_review(struct master_servers *s)
 		dismissal_review(&s->loops[i].dismissal);
 }
 
+void master_servers_expel(struct master_servers *s)
+{
+	for (size_t i = 0; i + 1 < s->loop_count; i++)
+		expulsion_review(&s->loops[i].expulsion);
+}
+
 /* ---- closing ---- */
 
 static void on_server_closed(void *data)
@@ -212,6 +231,7 @@ static void on_close_loop(struct loop_post *post)
 	if (l->etcd == NULL)
 		return;
 	dismissal_stop(&l->dismissal);
+	expulsion_stop(&l->expulsion);
 	etcd_server_close(l->etcd, DRAIN_MS, on_server_closed, l);
 }
 

@@ -44,6 +44,8 @@ struct err *master_servers_open(const struct master_servers_config *config,
 void master_servers_start(struct master_servers *s);
 /* A fact of dismissal_step.h may have changed. Any thread, until master_servers_free. */
 void master_servers_review(struct master_servers *s);
+/* Ends the streams of credentials that have ended. Any thread, until the servers are freed. */
+void master_servers_expel(struct master_servers *s);
 /* Stops accepting, and waits some seconds for requests in flight. Before auth and store are closed. */
 void master_servers_close(struct master_servers *s);
 /* Ends the threads. After the store is closed, since it posts events to the loops. */

@@ -9,6 +9,7 @@ net_libnet_a_SOURCES = \
 	net/arp.h \
 	net/conn/conn.c \
 	net/conn/conn.h \
+	net/conn/conn_peer_id.h \
 	net/conn/conn_address.c \
 	net/conn/conn_error.h \
 	net/conn/conn_flush.c \
@@ -72,6 +73,8 @@ net_libnet_a_SOURCES = \
 	net/tls/tls_probe.c \
 	net/tls/tls_probe.h \
 	net/tls/tls_peer.c \
+	net/tls/tls_peer_id.c \
+	net/tls/tls_peer_id.h \
 	net/tls/tls_session.c \
 	net/tls/tls_session.h \
 	net/tls/tls_stand_in.c \

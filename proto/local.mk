@@ -120,13 +120,14 @@ EXTRA_DIST += proto/tripod/claim.proto
 nodist_proto_libproto_a_SOURCES += proto/out/tripod/claim.pb-c.c
 
 # ---- tripod/orders: upgrades and reboots of single machines ----
-pb_c += tripod/orders tripod/reboots
-EXTRA_DIST += proto/tripod/orders.proto proto/tripod/reboots.proto
-nodist_proto_libproto_a_SOURCES += proto/out/tripod/orders.pb-c.c proto/out/tripod/reboots.pb-c.c proto/out/tripod/orders.desc.c
+pb_c += tripod/orders tripod/reboots tripod/credentials
+EXTRA_DIST += proto/tripod/orders.proto proto/tripod/reboots.proto proto/tripod/credentials.proto
+nodist_proto_libproto_a_SOURCES += proto/out/tripod/orders.pb-c.c proto/out/tripod/reboots.pb-c.c proto/out/tripod/credentials.pb-c.c proto/out/tripod/orders.desc.c
 BUILT_SOURCES += proto/out/tripod/orders.desc.h
 CLEANFILES += proto/out/tripod/orders.desc.bin proto/out/tripod/orders.desc.c proto/out/tripod/orders.desc.h
 
-proto/out/tripod/orders.desc.bin: $(top_srcdir)/proto/tripod/orders.proto $(top_srcdir)/proto/tripod/reboots.proto
+proto/out/tripod/orders.desc.bin: $(top_srcdir)/proto/tripod/orders.proto $(top_srcdir)/proto/tripod/reboots.proto \
+		$(top_srcdir)/proto/tripod/credentials.proto
 	@$(MKDIR_P) proto/out/tripod
 	$(AM_V_GEN)$(PROTOC) -I$(top_srcdir)/proto --include_imports --descriptor_set_out=$@ tripod/orders.proto
 proto/out/tripod/orders.desc.h: proto/out/tripod/orders.desc.bin

@@ -7,12 +7,15 @@
  * Clients present a certificate of the cluster's CA or a bearer token, which a TokenReview checks
  * (metrics-server, Prometheus). Anonymous requests are refused. The API server is recognized by its
  * certificate and needs no review, because it has already authorized what it forwards. For all
- * others a SubjectAccessReview checks access to the resource nodes/<subresource>.
+ * others a SubjectAccessReview checks access to the resource nodes/<subresource>. It also names
+ * the certificate, which may be revoked.
  */
-#include "agent/server/server_impl.h"
+#include "agent/server/recheck.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/agent_node.h"
 #include "edge/port/gate.h"
+#include "net/conn/conn_peer_id.h"
 
 /* Identity of the masters for this port only; see identity.h. */
 #define API_SERVER_NAME  "kube-apiserver-kubelet-client"
@@ -23,6 +26,7 @@ struct server_review {
 	struct arena a;
 	const char *verb, *subresource;
 	struct value subject; /* user, groups, uid and extra of a SubjectAccessReview's spec. */
+	uint64_t timeout_ms;
 	struct client_call call;
 	struct loop_later known; /* Reports a result that needed no review. */
 	struct err *error;
@@ -78,6 +82,7 @@ static void create_review(struct server_review *r, const char *group, const char
 		.target = { .group = group, .version = "v1", .resource = resource },
 		.content_type = CLIENT_JSON,
 		.body = buf_bytes(&r->body),
+		.timeout_ms = r->timeout_ms,
 		.done = done
 	};
 	client_call(r->server->config.client, &r->call);
@@ -154,15 +159,21 @@ bool server_client_is_master(const struct http_exchange *x)
 	return peer->verified && is_api_server(peer);
 }
 
-static void set_user_from_certificate(struct server_review *r, const struct tls_peer *peer)
+static void set_user_from_certificate(struct server_review *r, const struct conn *conn)
 {
-	struct value *groups;
+	const struct tls_peer *peer = conn_peer(conn);
+	struct value *groups, *certificate;
 
 	value_set_str(&r->a, &r->subject, "user", arena_strdup(&r->a, peer->common_name));
 	groups = value_need_list(&r->a, &r->subject, "groups");
 	for (size_t i = 0; i < peer->organization_count; i++)
 		value_append(&r->a, groups, value_str(arena_strdup(&r->a, peer->organizations[i])));
 	value_append(&r->a, groups, value_str("system:authenticated"));
+	certificate = value_need_list(&r->a, value_need_object(&r->a, &r->subject, "extra"),
+				      PORT_CERTIFICATE_EXTRA);
+	value_append(&r->a, certificate, value_str(arena_strdup(&r->a, conn_peer_id(conn))));
+	value_append(&r->a, certificate,
+		     value_str(arena_printf(&r->a, "%lld", (long long)peer->not_before_s)));
 }
 
 static void on_token(struct client_call *call, const struct client_answer *client_answer)
@@ -229,6 +240,19 @@ struct server_review *server_review_token(struct agent_server *s, struct bytes t
 	return r;
 }
 
+struct server_review *server_review_certificate(struct agent_server *s, const struct conn *conn,
+						const char *verb, const char *subresource,
+						uint64_t timeout_ms, server_review_fn *then,
+						void *data)
+{
+	struct server_review *r = make_review(s, verb, subresource, then, data);
+
+	r->timeout_ms = timeout_ms;
+	set_user_from_certificate(r, conn);
+	review_access(r);
+	return r;
+}
+
 struct server_review *server_review_begin(struct agent_server *s, struct http_exchange *x,
 					  const char *verb, const char *subresource,
 					  server_review_fn *then, void *data)
@@ -239,13 +263,10 @@ struct server_review *server_review_begin(struct agent_server *s, struct http_ex
 	if (!peer->verified)
 		return server_review_token(s, gate_find_token(http_header_get(x, "authorization")),
 					   verb, subresource, then, data);
+	if (!server_client_is_master(x))
+		return server_review_certificate(s, x->conn, verb, subresource, 0, then, data);
 	r = make_review(s, verb, subresource, then, data);
-	if (server_client_is_master(x)) {
-		report_later(r, NULL);
-	} else {
-		set_user_from_certificate(r, peer);
-		review_access(r);
-	}
+	report_later(r, NULL);
 	return r;
 }
 

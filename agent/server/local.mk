@@ -2,6 +2,8 @@
 noinst_LIBRARIES += agent/server/libserver.a
 agent_server_libserver_a_SOURCES = \
 	agent/server/auth.c \
+	agent/server/recheck.c \
+	agent/server/recheck.h \
 	agent/server/backup_queue.c \
 	agent/server/backup_queue.h \
 	agent/server/channels.c \

@@ -2,14 +2,17 @@
 /*
  * wiring: see masters.h.
  *
- * No master can review the request, so it needs a certificate of the group that every review allows.
+ * Usually no master can review the request, so it needs a certificate of the group that every review allows.
+ * A master that does answer may know that the certificate is revoked.
  * That of the API server does not count: it forwards requests for all who may use nodes/proxy.
  */
 #define LOG_COMPONENT "server"
 #include "agent/server/masters.h"
 
-#include "agent/server/server_impl.h"
+#include "agent/server/recheck.h"
 #include "base/log.h"
+
+#define REVIEW_MS 1000
 
 static server_masters_fn *handler;
 static void *handler_data;
@@ -38,7 +41,6 @@ static struct err *set_masters(struct http_exchange *x)
 	struct address address;
 	bool restarts;
 
-	TRY(check_client(conn_peer(x->conn)));
 	(void)server_target_parse(&x->arena, x->path, &target); /* The path has one component. */
 	for (size_t i = 0; i < target.query_count; i++) {
 		if (strcmp(target.query[i].name, "address") != 0)
@@ -55,15 +57,40 @@ static struct err *set_masters(struct http_exchange *x)
 	return NULL;
 }
 
-bool server_masters_answer(struct http_exchange *x)
+static void on_reviewed(void *data, struct err *e)
 {
+	struct http_exchange *x = data;
+
+	x->ops = NULL;
+	x->data = NULL;
+	if (e == NULL || e->code != ERR_FORBIDDEN) {
+		err_free(e);
+		e = set_masters(x);
+	}
+	if (e != NULL)
+		server_fail(x, e);
+}
+
+static void on_client_gone(struct http_exchange *x, const struct err *e)
+{
+	server_review_cancel(x->data);
+}
+
+bool server_masters_answer(struct agent_server *s, struct http_exchange *x)
+{
+	static const struct http_ops ops = { .on_done = on_client_gone };
 	struct err *e;
 
 	if (handler == NULL || strcmp(x->method, "POST") != 0 ||
 	    !bytes_has_prefix(x->path, BYTES_STR("/masters?")))
 		return false;
-	e = set_masters(x);
-	if (e != NULL)
+	e = check_client(conn_peer(x->conn));
+	if (e != NULL) {
 		server_fail(x, e);
+		return true;
+	}
+	x->ops = &ops;
+	x->data =
+		server_review_certificate(s, x->conn, "create", "proxy", REVIEW_MS, on_reviewed, x);
 	return true;
 }

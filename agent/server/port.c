@@ -19,7 +19,7 @@
 
 #include "agent/edge/process.h"
 #include "agent/server/port_step.h"
-#include "agent/server/server_impl.h"
+#include "agent/server/recheck.h"
 #include "base/closing.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -58,6 +58,7 @@ struct port_client {
 	struct tls_keeper *keeper;    /* Until it is admitted. */
 	struct server_review *review; /* While PORT_REVIEWING; else NULL. */
 	struct conn *conn;            /* While PORT_ADMITTED; the server owns it. */
+	struct list rechecks;         /* Of the streams of `conn`. */
 	struct conn_origin origin;
 	struct arena arena; /* Of the origin. */
 };
@@ -160,11 +161,24 @@ static void on_conn_gone(struct conn_origin *origin, const struct err *e)
 	const bool is_aborted = e != NULL || c->port->closing.has_begun;
 
 	c->conn = NULL;
+	recheck_end_all(&c->rechecks);
 	move_client(c, PORT_DRAINING);
 	if (edge_link_is_open(&c->process))
 		loop_timer_start(&c->deadline, is_aborted ? ABORT_MS : c->port->config.drain_ms);
 	else
 		end_process(c);
+}
+
+/* Only masters come through the tunnels, which have no origin. */
+struct err *port_recheck_stream(struct http_exchange *x, const char *verb, const char *subresource)
+{
+	struct conn_origin *origin = conn_get_origin(x->conn);
+	struct port_client *c;
+
+	if (origin == NULL || server_client_is_master(x))
+		return NULL;
+	c = container_of(origin, struct port_client, origin);
+	return recheck_begin(&c->rechecks, c->port->config.server, x, verb, subresource);
 }
 
 /* ---- admission ---- */
@@ -243,7 +257,8 @@ static struct err *apply_message(struct port_client *c, const struct edge_messag
 		setup_report(c->port->config.setup, PROCESSES_PART, NULL);
 		return sign_handshake(c, &m->signing);
 	case EDGE_PROOF:
-		TRY(tls_keeper_verify(c->keeper, m->text, &c->arena, &c->origin.peer));
+		TRY(tls_keeper_verify(c->keeper, m->text, &c->arena, &c->origin.peer,
+				      &c->origin.peer_id));
 		return admit_client(c);
 	case EDGE_ANONYMOUS:
 		move_client(c, PORT_ANONYMOUS);
@@ -328,6 +343,7 @@ static struct err *add_client(struct agent_port *p, const struct edge_message *m
 	c->port = p;
 	c->id = ++p->last_id;
 	c->keeper = keeper;
+	list_init(&c->rechecks);
 	c->origin = (struct conn_origin){ .ip = m->client.ip,
 					  .port = m->client.port,
 					  .peer.common_name = "",

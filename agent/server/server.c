@@ -15,6 +15,7 @@
 
 #include "agent/runtime/image/sharing/holder.h"
 #include "agent/server/masters.h"
+#include "agent/server/recheck.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "api/machinery/tripod/image_sharing.h"
@@ -29,6 +30,7 @@ struct pending {
 	struct server_target target;
 	struct server_review *review; /* NULL: answered. */
 	void (*run)(struct agent_server *s, struct http_exchange *x, const struct server_target *t);
+	const char *verb, *subresource; /* Of the review. */
 	bool is_stream;
 	struct err *no_route; /* Used instead of `run`. */
 	bool takes_body;
@@ -282,6 +284,8 @@ static void on_reviewed(void *data, struct err *e)
 		p->no_route = NULL;
 	}
 	err_free(p->no_route);
+	if (e == NULL && p->is_stream)
+		e = port_recheck_stream(x, p->verb, p->subresource);
 	if (e != NULL) {
 		server_fail(x, e);
 		return;
@@ -340,14 +344,12 @@ static void on_request(void *data, struct http_exchange *x)
 						  .on_end = on_body_end,
 						  .on_done = on_body_lost };
 	struct pending *p = ARENA_NEW(&x->arena, struct pending);
-	const char *subresource = "proxy", *verb = "get";
 
-	if (server_masters_answer(x))
+	if (server_masters_answer(data, x))
 		return;
-	p->server = data;
-	p->x = x;
+	*p = (struct pending){ .server = data, .x = x, .verb = "get", .subresource = "proxy" };
 	if (server_target_parse(&x->arena, x->path, &p->target))
-		find_route(p, x->method, &subresource, &verb);
+		find_route(p, x->method, &p->subresource, &p->verb);
 	else
 		p->no_route = err_new(ERR_BAD_REQUEST, "the path has too many components");
 	x->ops = &ops;
@@ -358,7 +360,7 @@ static void on_request(void *data, struct http_exchange *x)
 	}
 	if (p->takes_body)
 		p->no_route = err_new(ERR_FORBIDDEN, "this request must come through a master");
-	p->review = server_review_begin(p->server, x, verb, subresource, on_reviewed, p);
+	p->review = server_review_begin(p->server, x, p->verb, p->subresource, on_reviewed, p);
 }
 
 /* ---- open and close ---- */

@@ -620,6 +620,16 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/token_jwt.c \
 	api/server/auth/token_sign.c
 api_server_libauth_a_SOURCES += \
+	api/server/credentials/check.c \
+	api/server/credentials/check.h \
+	api/server/credentials/credential.c \
+	api/server/credentials/credential.h \
+	api/server/credentials/issuing.c \
+	api/server/credentials/issuing.h \
+	api/server/credentials/records.c \
+	api/server/credentials/records.h \
+	api/server/credentials/uses.c \
+	api/server/credentials/uses.h \
 	api/server/fairness/borrowing.c \
 	api/server/fairness/borrowing.h \
 	api/server/fairness/estimates.c \
@@ -703,6 +713,7 @@ tests_unit_api_server_check_api_auth_SOURCES = \
 	tests/unit/api_server/auth_texts.c \
 	tests/unit/api_server/auth_token.c \
 	tests/unit/api_server/auth_token_file.c \
+	tests/unit/api_server/credentials.c \
 	tests/unit/api_server/login.c \
 	tests/unit/api_server/login_documents.c \
 	tests/unit/api_server/login_fetch.c \
@@ -711,7 +722,7 @@ tests_unit_api_server_check_api_auth_SOURCES = \
 	tests/unit/api_server/flow.c \
 	tests/unit/api_server/grants.c \
 	tests/unit/api_server/request_info.c
-tests_unit_api_server_check_api_auth_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=conn_peer,--wrap=fetcher_submit,--wrap=system_monotonic_ms
+tests_unit_api_server_check_api_auth_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=conn_peer,--wrap=conn_peer_id,--wrap=fetcher_submit,--wrap=system_monotonic_ms
 tests_unit_api_server_check_api_auth_LDADD = tests/lib/libtest.a api/server/libauth.a api/server/libstrategy.a \
 	api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)

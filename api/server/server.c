@@ -41,11 +41,14 @@ bool api_peer_is_master(const struct tls_peer *peer)
 	return false;
 }
 
-static bool is_authenticated(struct api_request *r)
+/* The HTTP status with which the caller is refused; 0: it is authenticated. */
+static int check_caller(struct api_request *r)
 {
 	scoped_err struct err *e = api_authenticate(r);
 
-	return e == NULL && !user_in_group(&r->user, "system:unauthenticated");
+	if (e != NULL && e->code == ERR_UNAVAILABLE)
+		return 503;
+	return e != NULL || user_in_group(&r->user, "system:unauthenticated") ? 401 : 0;
 }
 
 static bool has_large_messages(struct api_request *r)
@@ -63,15 +66,17 @@ static bool has_large_messages(struct api_request *r)
 static void serve_call(struct api_server *s, struct http_exchange *x)
 {
 	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena };
+	int refusal;
 
-	if (bytes_eq_str(x->path, "/tripod.v1.State/Apply") && is_authenticated(&r)) {
+	if (bytes_eq_str(x->path, "/tripod.v1.State/Apply") && check_caller(&r) == 0) {
 		grpc_serve(s->grpc, x);
 	} else if (bytes_has_prefix(x->path, BYTES_STR("/tripod.v1.State/")) ||
 		   bytes_has_prefix(x->path, BYTES_STR("/tripod.v1.Join/"))) {
 		grpc_serve_limited(s->grpc, x, (size_t)LIMIT_GRPC_API_MESSAGE_BYTES);
-	} else if (!is_authenticated(&r)) {
-		/* gRPC clients see UNAUTHENTICATED. */
-		http_reply(x, 401, "text/plain", BYTES_STR("Unauthorized\n"));
+	} else if ((refusal = check_caller(&r)) != 0) {
+		/* gRPC clients see UNAUTHENTICATED or UNAVAILABLE. */
+		http_reply(x, refusal, "text/plain",
+			   BYTES_STR(refusal == 401 ? "Unauthorized\n" : "Service Unavailable\n"));
 	} else if (has_large_messages(&r)) {
 		http_claim(x, HTTP_READER_PATIENT);
 		grpc_serve(s->grpc, x);

@@ -7,6 +7,7 @@
 
 #include "api/machinery/timestamp.h"
 #include "base/os/system_clock.h"
+#include "cli/access/credential_client.h"
 #include "cli/client/find.h"
 #include "cli/join/token_secret.h"
 #include "daemon/client/terminal.h"
@@ -124,13 +125,33 @@ struct err *run_token_list(struct call *call)
 
 /* ---- revoke ---- */
 
+/* So that it stays revoked if its Secret returns. */
+static struct err *revoke_for_good(struct state_client *c, struct arena *a, struct bytes id)
+{
+	Tripod__V1__CredentialsRequest r = TRIPOD__V1__CREDENTIALS_REQUEST__INIT;
+	char *user = arena_printf(a, "system:bootstrap:%.*s", BYTES_ARGS(id));
+	Tripod__V1__CredentialList *found;
+
+	r.user = &user;
+	r.n_user = 1;
+	TRY(credentials_call(c, a, &r, &found));
+	if (found->n_credential == 0)
+		return NULL;
+	r.verb = CREDENTIALS_VERB(REVOKE);
+	r.n_user = 0;
+	r.held = found->credential;
+	r.n_held = found->n_credential;
+	return credentials_call(c, a, &r, &found);
+}
+
 /* Accepts the id, the token, or the whole text for `join`. */
 struct err *run_token_revoke(struct call *call)
 {
 	const char *text = call->arguments[0];
-	scoped_masters m = { 0 };
+	scoped_client c = { 0 };
 	struct request_target to;
 	struct bytes id = BYTES(text, min(strcspn(text, "."), strlen(text)));
+	scoped_err struct err *unrecorded = NULL;
 	struct value answer;
 	const char *path;
 
@@ -142,10 +163,15 @@ struct err *run_token_revoke(struct call *call)
 			       BOOTSTRAP_TOKEN_ID_LEN);
 	path = arena_printf(call->a, TOKEN_SECRETS "/" BOOTSTRAP_TOKEN_NAME "%.*s", (int)id.len,
 			    id.data);
-	TRY(masters_find(call, &m));
-	TRY(masters_open_api(&m, &to));
+	TRY(state_client_init(&c, call));
+	TRY(masters_open_api(&c.masters, &to));
+	/* The deletion also works on a full store, and for a user who is no administrator. */
+	unrecorded = revoke_for_good(&c, call->a, id);
 	TRY(err_wrap(request_api(&to, "DELETE", path, NULL, call->a, &answer),
 		     "cannot revoke the token"));
+	if (unrecorded != NULL)
+		progress("warning: the token is valid again if its Secret is restored: %s",
+			 unrecorded->message);
 	printf("token %.*s is revoked\n", (int)id.len, id.data);
 	return NULL;
 }

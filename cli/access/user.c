@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: `tripod user create` writes a kubeconfig for a person or program with the permissions that RBAC
- * gives to its name and groups. A certificate cannot be revoked, so it is valid for a limited time.
+ * gives to its name and groups. The cluster records the certificate, so that it can be listed and revoked.
  */
 #include <stdio.h>
 #include <sys/stat.h>
@@ -12,6 +12,7 @@
 #include "base/os/system_clock.h"
 #include "api/machinery/timestamp.h"
 #include "cli/access/colleague.h"
+#include "cli/access/credential_client.h"
 #include "cli/client/find.h"
 #include "cli/client/held.h"
 #include "cli/output/listing.h"
@@ -116,6 +117,22 @@ static struct err *request_identity(struct issue *o)
 	return file_replace_durably(o->user.cert, pem, 0600);
 }
 
+/* This also works while the master is stopped. */
+static struct err *sign_identity(struct issue *o, const struct masters *m)
+{
+	scoped_err struct err *e = NULL;
+
+	TRY(pki_issue(m->ca_file, arena_printf(o->a, "%s/ca.key", m->pki), &o->request,
+		      o->user.cert, o->user.key));
+	e = credentials_record(&o->api, o->a, o->user.cert);
+	if (e != NULL)
+		progress("warning: the certificate is not recorded. It is listed once it is used, "
+			 "and "
+			 "is refused if this user was revoked in the last day: %s",
+			 e->message);
+	return NULL;
+}
+
 static void print_summary(const struct issue *o, struct api_endpoint server, const char *out)
 {
 	const struct colleague *c = &o->colleague;
@@ -153,9 +170,7 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 	endpoints[n++] = (struct identity_endpoint){ "tripod", server.host };
 	for (size_t i = 0; given_server == NULL && m->pki != NULL && i < m->count; i++)
 		endpoints[n++] = (struct identity_endpoint){ m->names[i], m->addresses[i] };
-	TRY(m->pki == NULL ? request_identity(o)
-			   : pki_issue(m->ca_file, arena_printf(o->a, "%s/ca.key", m->pki),
-				       &o->request, o->user.cert, o->user.key));
+	TRY(m->pki == NULL ? request_identity(o) : sign_identity(o, m));
 	if (o->colleague.ns == NULL && o->colleague.role != NULL)
 		TRY(colleague_make_administrator(o->a, &o->api, o->colleague.user));
 	if (o->colleague.ns != NULL) {

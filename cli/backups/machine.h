@@ -3,7 +3,7 @@
 #ifndef CLI_BACKUPS_MACHINE_H
 #define CLI_BACKUPS_MACHINE_H
 
-#include "master/backup/replay.h"
+#include "cli/backups/revocations.h"
 
 /* What an interrupted restore leaves: the first in the data directory, the others beside master.json. */
 #define RESTORE_STAGED_STORE "restore-store.tmp"
@@ -16,6 +16,7 @@ struct machine_options {
 	bool force;          /* Takes a virtual IP of another network. */
 	bool takes_over;     /* Tells the nodes. Otherwise no other machine is contacted. */
 	const char *command; /* All arguments as one text, to recognize a repetition. */
+	struct later_revocations later;
 };
 /* Sets `store` and `files` of the replay and runs it. */
 struct err *machine_restore(const struct machine_options *o, struct replay *r) MUST_CHECK;

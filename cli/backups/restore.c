@@ -190,6 +190,8 @@ static struct err *create_cluster(const struct config *c, const struct restore_c
 					.confirm_data = recovery };
 	int64_t revision = 0;
 
+	if (restore != NULL)
+		takeover.review.later = restore->machine.later;
 	if (recovery != NULL) {
 		member.backups = recovery->backups;
 		member.backup_count = recovery->backup_count;
@@ -300,6 +302,7 @@ static struct err *restore_source(struct restore_call *c)
 	if (source_is_snapshot(c->source_name))
 		return restore_snapshot(c);
 	TRY(plan_replay(c, &replay));
+	c->machine.later = revocations_read_later(&c->source, &replay);
 	if (c->config_file != NULL)
 		return replay_in_place(c, &replay);
 	warn_of_later_key(&c->source);

@@ -341,6 +341,7 @@ static struct err *review_store(struct reviewer *r)
 		TRY(keep_recovery_key(r));
 	TRY(review_volumes(r));
 	TRY(warn_of_plain_secrets(r));
+	TRY(revocations_restore(&r->options->later, r->store, &r->writes));
 	return r->writes > 0 ? database_edit_commit(r->store) : NULL;
 }
 

@@ -3,7 +3,7 @@
 #ifndef CLI_BACKUPS_REVIEW_H
 #define CLI_BACKUPS_REVIEW_H
 
-#include "cli/backups/source.h"
+#include "cli/backups/revocations.h"
 
 struct restore_review {
 	const char *pki;             /* Of a master that is restored in place; otherwise NULL. */
@@ -11,8 +11,9 @@ struct restore_review {
 	const struct value *encrypt_secrets; /* Of the master's file; NULL: it lacks the key. */
 	const struct vault *vault;           /* That of the backup_member. */
 	const char *snapshot; /* The file of `tripod backup save FILE`; NULL for a series. */
-	int64_t revision;     /* Result: that of the store after the review. */
-	size_t unverified;    /* Result: claims that got VOLUME_UNVERIFIED_LABEL. */
+	struct later_revocations later;
+	int64_t revision;  /* Result: that of the store after the review. */
+	size_t unverified; /* Result: claims that got VOLUME_UNVERIFIED_LABEL. */
 };
 /* For backup_member.review; `data` is a struct restore_review. Prints what it finds. */
 struct err *restore_review_run(void *data, const char *database) MUST_CHECK;

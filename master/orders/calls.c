@@ -7,6 +7,7 @@
 
 #include "base/cause/cause.h"
 #include "base/limits.h"
+#include "master/credentials/keeper.h"
 #include "master/machines/machines.h"
 #include "master/orders/keeper.h"
 #include "master/rollout/requests.h"
@@ -136,6 +137,8 @@ static struct err *answer_from_store(struct orders_keeper *k, struct orders_call
 		return rollout_answer_reboot(k, c);
 	if (strcmp(c->method, "Machines") == 0)
 		return machines_answer(k, c);
+	if (strcmp(c->method, "Credentials") == 0)
+		return credentials_answer(k, c);
 	return rollout_answer_upgrade(k, c);
 }
 

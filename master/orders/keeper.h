@@ -19,6 +19,7 @@ struct orders_keeper {
 	struct store *store;
 	struct loop *loop; /* For the answers of the store. */
 	struct session_table *sessions;
+	struct credentials_keeper *credentials;
 	const char *name, *dir;
 
 	struct orders_handler handler;

@@ -635,6 +635,18 @@ const struct tls_peer *conn_peer(const struct conn *conn)
 	return conn->tls == NULL ? &anonymous : tls_session_peer(conn->tls);
 }
 
+const char *conn_peer_id(const struct conn *conn)
+{
+	if (conn->origin != NULL)
+		return conn->origin->peer_id.text;
+	return conn->tls == NULL ? "" : tls_session_peer_id(conn->tls);
+}
+
+struct conn_origin *conn_get_origin(const struct conn *conn)
+{
+	return conn->origin;
+}
+
 const char *conn_alpn(const struct conn *conn)
 {
 	return conn->tls == NULL ? "" : tls_session_alpn(conn->tls);

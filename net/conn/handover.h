@@ -4,7 +4,7 @@
 #define NET_CONN_HANDOVER_H
 
 #include "base/ip.h"
-#include "net/conn/conn.h"
+#include "net/conn/conn_peer_id.h"
 
 /* Binds and listens as listener_open does, but accepts nothing. Uses `address` and `freebind`. */
 struct err *listener_bind(const struct listener_config *config, int *ret_fd) MUST_CHECK;
@@ -21,11 +21,13 @@ struct conn_origin {
 	struct ip ip;
 	uint16_t port;
 	struct tls_peer peer;
+	struct tls_peer_id peer_id;
 	/* Called after on_close, with its error, whoever owns the connection by then. */
 	void (*on_gone)(struct conn_origin *origin, const struct err *e);
 };
 /* conn_peer, conn_remote and conn_source then describe that client. Borrows `origin` until on_gone. */
 void conn_set_origin(struct conn *conn, struct conn_origin *origin);
+struct conn_origin *conn_get_origin(const struct conn *conn); /* NULL: it has none. */
 /* What conn_source would be for a client with this address. */
 uint64_t conn_source_of(const struct ip *ip);
 /* For the metrics of this process, when another one accepts and makes handshakes on its behalf. */

@@ -267,7 +267,7 @@ static struct err *check_client(const struct tls_keeper *k, const struct tls_tra
 }
 
 struct err *tls_keeper_verify(const struct tls_keeper *k, struct bytes transcript, struct arena *a,
-			      struct tls_peer *ret)
+			      struct tls_peer *ret, struct tls_peer_id *ret_id)
 {
 	STACK_OF(X509) * certs;
 	struct tls_transcript t;
@@ -285,6 +285,7 @@ struct err *tls_keeper_verify(const struct tls_keeper *k, struct bytes transcrip
 	if (e == NULL) {
 		tls_peer_fill(ret, a, sk_X509_value(certs, 0));
 		ret->verified = true;
+		*ret_id = tls_peer_identify(ret, sk_X509_value(certs, 0));
 	}
 	sk_X509_pop_free(certs, X509_free);
 	return e;

@@ -7,7 +7,7 @@
 #ifndef NET_TLS_TLS_KEEPER_H
 #define NET_TLS_TLS_KEEPER_H
 
-#include "net/tls/tls.h"
+#include "net/tls/tls_peer_id.h"
 
 #define TLS_NONCE_BYTES 32 /* Hexadecimal digits. */
 
@@ -39,6 +39,6 @@ struct err *tls_keeper_sign(const struct tls_keeper *k, const struct tls_signing
  * the client made with another server, proves nothing. Strings of the peer are in the arena.
  */
 struct err *tls_keeper_verify(const struct tls_keeper *k, struct bytes transcript, struct arena *a,
-			      struct tls_peer *ret) MUST_CHECK;
+			      struct tls_peer *ret, struct tls_peer_id *ret_id) MUST_CHECK;
 
 #endif

@@ -6,7 +6,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include "net/tls/tls.h"
+#include "net/tls/tls_peer_id.h"
 
 #define TLS_FILE_BYTES_MAX (1024 * 1024)
 
@@ -38,6 +38,8 @@ bool tls_is_server(const struct tls *tls);
 /* Fills `peer` from a certificate; strings in the arena. Values that contain a NUL are left out,
  * since they are an attack. */
 void tls_peer_fill(struct tls_peer *peer, struct arena *arena, X509 *cert);
+/* Of a certificate and the peer that was filled from it. */
+struct tls_peer_id tls_peer_identify(const struct tls_peer *peer, const X509 *cert);
 /* The first bytes of a key identifier as a number; 0: NULL, or a shorter one. */
 uint64_t tls_key_id(const ASN1_OCTET_STRING *id);
 /* Its parts, also for certificate requests. Each is called once on a fresh peer. */

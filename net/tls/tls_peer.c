@@ -11,6 +11,7 @@
 
 #include <openssl/x509v3.h>
 
+#include "base/encoding.h"
 #include "base/ip.h"
 #include "net/tls/tls_openssl.h"
 
@@ -122,4 +123,25 @@ void tls_peer_fill(struct tls_peer *peer, struct arena *arena, X509 *cert)
 	if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &until) == 1)
 		peer->not_after_s = (int64_t)timegm(&until);
 	peer->authority_id = tls_key_id(X509_get0_authority_key_id(cert));
+}
+
+struct tls_peer_id tls_peer_identify(const struct tls_peer *peer, const X509 *cert)
+{
+	const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(cert);
+	uint8_t digest[EVP_MAX_MD_SIZE];
+	scoped_buf text = { 0 };
+	struct tls_peer_id id;
+
+	/* No name has a NUL, and an empty one ends the organizations. */
+	buf_add(&text, peer->common_name, strlen(peer->common_name) + 1);
+	for (size_t i = 0; i < peer->organization_count; i++) {
+		if (peer->organizations[i][0] != '\0')
+			buf_add(&text, peer->organizations[i], strlen(peer->organizations[i]) + 1);
+	}
+	buf_add_byte(&text, 0);
+	if (key != NULL)
+		buf_add(&text, ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key));
+	ASSERT(EVP_Digest(text.data, text.len, digest, NULL, EVP_sha256(), NULL) == 1);
+	hex_encode(digest, TLS_PEER_ID_LEN / 2, id.text);
+	return id;
 }

@@ -30,6 +30,7 @@ struct tls_session {
 	struct buf *out;
 	struct arena arena; /* Of the peer. */
 	struct tls_peer peer;
+	struct tls_peer_id peer_id;
 	char *alpn;           /* In the arena. */
 	int64_t ticket_due_s; /* When the client gets its next ticket; 0 = never. */
 };
@@ -275,6 +276,8 @@ static void learn_peer(struct tls_session *s)
 	if (cert == NULL)
 		return;
 	tls_peer_fill(&s->peer, &s->arena, cert);
+	if (SSL_is_server(s->ssl))
+		s->peer_id = tls_peer_identify(&s->peer, cert);
 	/* A server without CA requests no certificate, and all others are verified by OpenSSL. */
 	s->peer.verified = SSL_get_verify_mode(s->ssl) != SSL_VERIFY_NONE &&
 			   SSL_get_verify_result(s->ssl) == X509_V_OK;
@@ -380,6 +383,11 @@ void tls_session_end(struct tls_session *s, struct buf *out)
 const struct tls_peer *tls_session_peer(const struct tls_session *s)
 {
 	return &s->peer;
+}
+
+const char *tls_session_peer_id(const struct tls_session *s)
+{
+	return s->peer_id.text;
 }
 
 const char *tls_session_alpn(const struct tls_session *s)

@@ -50,7 +50,8 @@ bool tls_session_resumed(const struct tls_session *s); /* After the handshake. *
 void tls_session_end(struct tls_session *s, struct buf *out);
 
 const struct tls_peer *
-tls_session_peer(const struct tls_session *s);             /* Lives as long as the session. */
-const char *tls_session_alpn(const struct tls_session *s); /* "" if none. */
+tls_session_peer(const struct tls_session *s);                /* Lives as long as the session. */
+const char *tls_session_peer_id(const struct tls_session *s); /* Of a client; "" if none. */
+const char *tls_session_alpn(const struct tls_session *s);    /* "" if none. */
 
 #endif

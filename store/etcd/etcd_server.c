@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "store/timeline_erasure.h"
+#include "net/grpc/grpc_frame.h"
 #include "store/etcd/etcd_service.h"
 
 #define LOG_COMPONENT "etcd"
@@ -131,14 +132,31 @@ void etcd_release(struct etcd_server *server)
 		free_if_closed(server);
 }
 
+static void refuse_client(struct http_exchange *x, const struct err *e)
+{
+	const struct http_header status[] = {
+		{ BYTES_STR("content-type"), BYTES_STR("application/grpc") },
+		{ BYTES_STR("grpc-status"),
+		  BYTES_STR(arena_printf(&x->arena, "%d", err_code_grpc(e->code))) },
+		{ BYTES_STR("grpc-message"), grpc_message_encode(&x->arena, e->message) },
+	};
+
+	if (grpc_is_call(x))
+		http_respond(x, 200, status, ARRAY_SIZE(status), true);
+	else
+		http_reply(x, err_code_http(e->code), "text/plain", BYTES_STR(e->message));
+}
+
 static void on_request(void *data, struct http_exchange *x)
 {
 	struct etcd_server *server = data;
-	const struct tls_peer *peer = conn_peer(x->conn);
+	scoped_err struct err *e = NULL;
 
-	if (server->on_client != NULL && peer->verified)
-		server->on_client(server->client_data, peer);
-	if (grpc_is_call(x))
+	if (server->check_client != NULL && conn_peer(x->conn)->verified)
+		e = server->check_client(server->client_data, x);
+	if (e != NULL)
+		refuse_client(x, e);
+	else if (grpc_is_call(x))
 		grpc_serve(server->grpc, x);
 	else
 		etcd_http_serve(server, x);
@@ -182,7 +200,7 @@ struct err *etcd_server_open(struct loop *loop, const struct etcd_server_config 
 	server->vault = config->vault;
 	if (config->is_guarded)
 		server->pack.filter = (struct etcd_value_filter){ hides_value, config->vault };
-	server->on_client = config->on_client;
+	server->check_client = config->check_client;
 	server->client_data = config->data;
 	server->txn_ops_max =
 		config->txn_ops_max != 0 ? config->txn_ops_max : (size_t)LIMIT_TXN_OPS;
@@ -222,6 +240,13 @@ static void end_streams(struct etcd_server *server, struct err *e)
 void etcd_server_end_streams(struct etcd_server *server)
 {
 	end_streams(server, &etcd_err_no_leader);
+}
+
+size_t etcd_server_abort_connections(struct etcd_server *server,
+				     bool (*is_chosen)(void *data, const struct conn *conn),
+				     void *data)
+{
+	return http_server_abort_connections(server->http, is_chosen, data);
 }
 
 void etcd_server_refuse_streams(struct etcd_server *server, bool refuses)

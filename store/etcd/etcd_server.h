@@ -32,8 +32,8 @@ struct etcd_server_config {
 	/* Interval of progress notifications for watches that request them; 0 = 10 minutes. */
 	uint64_t progress_notify_ms;
 	size_t max_connections; /* 0 = LIMIT_CONNECTIONS. */
-	/* Called with the certificate of each request's client, on the loop; NULL: not needed. */
-	void (*on_client)(void *data, const struct tls_peer *peer);
+	/* For each request of a client with a certificate, on the loop. An error refuses it. NULL: all are served. */
+	struct err *(*check_client)(void *data, const struct http_exchange *x);
 	void *data;
 };
 
@@ -46,6 +46,10 @@ struct err *etcd_server_open(struct loop *loop, const struct etcd_server_config 
 const char *etcd_server_address(const struct etcd_server *server);
 /* Ends watches and keep-alives with "etcdserver: no leader", so that clients try another member. */
 void etcd_server_end_streams(struct etcd_server *server);
+/* As http_server_abort_connections. */
+size_t etcd_server_abort_connections(struct etcd_server *server,
+				     bool (*is_chosen)(void *data, const struct conn *conn),
+				     void *data);
 /* While this is set, new ones get that error. */
 void etcd_server_refuse_streams(struct etcd_server *server, bool refuses);
 /*

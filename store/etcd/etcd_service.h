@@ -25,7 +25,7 @@ struct etcd_server {
 	struct grpc_server *grpc;
 	bool is_guarded;
 	const struct vault *vault;
-	void (*on_client)(void *data, const struct tls_peer *peer);
+	struct err *(*check_client)(void *data, const struct http_exchange *x);
 	void *client_data;
 	size_t txn_ops_max;
 	uint64_t progress_notify_ms;

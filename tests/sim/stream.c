@@ -22,6 +22,7 @@
 #include "base/map.h"
 #include "net/conn/conn_error.h"
 #include "net/conn/conn_forward.h"
+#include "net/conn/conn_peer_id.h"
 
 #define WINDOW_BYTES  ((size_t)256 * 1024)
 #define PACKET_BYTES  ((size_t)64 * 1024)
@@ -647,6 +648,11 @@ void conn_set(struct conn *conn, const struct conn_ops *ops, void *data)
 struct loop *conn_loop(const struct conn *conn)
 {
 	return conn->loop;
+}
+
+const char *conn_peer_id(const struct conn *conn)
+{
+	return "";
 }
 
 const struct tls_peer *conn_peer(const struct conn *conn)

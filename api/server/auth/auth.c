@@ -20,6 +20,7 @@
 #include "api/server/auth/authz_node.h"
 #include "api/server/auth/bootstrap.h"
 #include "api/server/auth/old_certificates.h"
+#include "api/server/credentials/check.h"
 #include "api/server/server_impl.h"
 
 #define LOG_COMPONENT "api"
@@ -59,6 +60,7 @@ struct api_auth {
 	struct rbac_rules agent_rules; /* Of tripod:node-network. */
 	struct token_cache *cache;
 	struct token_uses *uses;
+	struct credential_check credentials;
 	struct node_graph *graph;
 	/* Replaced under the lock. */
 	pthread_mutex_t lock;
@@ -350,6 +352,7 @@ struct err *auth_open(const struct api_auth_config *config, struct api_auth **re
 	auth->agent_rules = bootstrap_role_rules(&auth->arena, "tripod:node-network");
 	auth->cache = token_cache_new();
 	auth->uses = token_uses_new();
+	auth->credentials.store = config->store;
 	auth->graph = node_graph_new();
 	auth->index = rbac_index_new();
 	auth->rbac = rbac_index_snapshot(auth->index);
@@ -471,6 +474,11 @@ struct rbac_texts auth_audiences(const struct api_auth *auth)
 struct token_uses *auth_token_uses(struct api_auth *auth)
 {
 	return auth->uses;
+}
+
+struct credential_check *auth_credentials(struct api_auth *auth)
+{
+	return &auth->credentials;
 }
 
 struct token_cache *auth_token_cache(struct api_auth *auth)

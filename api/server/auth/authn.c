@@ -10,13 +10,12 @@
 
 #include "api/server/auth/auth.h"
 #include "api/server/auth/removed.h"
+#include "api/server/credentials/check.h"
 #include "api/server/local.h"
 #include "api/server/login/login.h"
 #include "api/server/server_impl.h"
 #include "api/server/state/health_report.h"
 #include "base/encoding.h"
-
-#define CREDENTIAL_ID "authentication.kubernetes.io/credential-id"
 
 static void set_certificate_user(struct arena *a, const struct tls_peer *peer, struct user *u)
 {
@@ -27,7 +26,7 @@ static void set_certificate_user(struct arena *a, const struct tls_peer *peer, s
 	u->name = arena_strdup(a, peer->common_name);
 	for (size_t i = 0; i < peer->organization_count; i++)
 		user_add_group(a, u, arena_strdup(a, peer->organizations[i]));
-	user_add_extra(a, u, CREDENTIAL_ID, id);
+	user_add_extra(a, u, CREDENTIAL_ID_EXTRA, id);
 }
 
 struct bytes auth_bearer_token(struct bytes header)
@@ -82,6 +81,46 @@ static void copy_local_user(struct api_request *r, const struct user *stated)
 		r->user.extra = value_copy_deep(r->a, &stated->extra);
 }
 
+static struct err *authenticate_certificate(struct api_request *r, const struct tls_peer *peer)
+{
+	const int64_t now_s = loop_wall_ms(r->loop) / 1000;
+	struct api_auth *auth = auth_of(r->server);
+
+	/* The connection may have outlived the certificate. */
+	if (peer->not_after_s != 0 && now_s > peer->not_after_s)
+		return unauthorized_error();
+	set_certificate_user(r->a, peer, &r->user);
+	TRY(removed_check_node(r->server->config.store, &r->user, peer->not_before_s));
+	if (auth != NULL)
+		TRY(credential_check_certificate(auth_credentials(auth), r->x->conn, false, now_s));
+	/* `tripod status` reads this while a CA is replaced, and is no user of the old one. */
+	if (!bytes_eq_str(r->x->path, HEALTH_FACTS_PATH))
+		auth_note_certificate(r->server, peer, now_s);
+	return NULL;
+}
+
+/* Nodes find out by themselves that a master is behind. The paths describe and repair such a master. */
+static struct err *check_informed(const struct api_request *r)
+{
+	static const char *const paths[] = { "/tripod.v1.State/Status", "/tripod.v1.Join/Move",
+					     HEALTH_FACTS_PATH, "/metrics" };
+	struct api_auth *auth = auth_of(r->server);
+	struct err *e = auth != NULL ? credential_check_informed(auth_credentials(auth),
+								 loop_now_ms(r->loop))
+				     : NULL;
+	bool is_exempt;
+
+	if (e == NULL)
+		return NULL;
+	is_exempt = auth_is_local(r->server) || user_node_name(&r->user) != NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+		is_exempt |= bytes_eq_str(r->x->path, paths[i]);
+	if (!is_exempt)
+		return e;
+	err_free(e);
+	return NULL;
+}
+
 static struct err *authenticate_peer(struct api_request *r)
 {
 	const struct tls_peer *peer = conn_peer(r->x->conn);
@@ -95,14 +134,7 @@ static struct err *authenticate_peer(struct api_request *r)
 		user_add_group(r->a, &r->user, "system:masters");
 	} else if (peer->verified && peer->common_name[0] != '\0' &&
 		   !auth_is_foreign_page(r->server, r->x)) {
-		/* The connection may have outlived the certificate. */
-		if (peer->not_after_s != 0 && loop_wall_ms(r->loop) / 1000 > peer->not_after_s)
-			return unauthorized_error();
-		set_certificate_user(r->a, peer, &r->user);
-		TRY(removed_check_node(r->server->config.store, &r->user, peer->not_before_s));
-		/* `tripod status` reads this while a CA is replaced, and is no user of the old one. */
-		if (!bytes_eq_str(r->x->path, HEALTH_FACTS_PATH))
-			auth_note_certificate(r->server, peer, loop_wall_ms(r->loop) / 1000);
+		TRY(authenticate_certificate(r, peer));
 	} else if (token.len > 0) {
 		TRY(authenticate_token(r, token));
 	} else if (!login_allows_anonymous(login_of(r->server), r->at.path)) {
@@ -115,7 +147,7 @@ static struct err *authenticate_peer(struct api_request *r)
 	if (!user_in_group(&r->user, "system:authenticated") &&
 	    !user_in_group(&r->user, "system:unauthenticated"))
 		user_add_group(r->a, &r->user, "system:authenticated");
-	return NULL;
+	return check_informed(r);
 }
 
 /* No user is served without the audit log and the webhooks that the cluster demands. */

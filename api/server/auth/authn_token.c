@@ -4,7 +4,7 @@
  * then the static token file.
  *
  *   parse -> our issuer? -> signature (result so far is cached) -> audiences -> times
- *         -> the objects it is bound to, from this member's memory
+ *         -> the objects it is bound to, from this member's memory -> not revoked
  *
  * Legacy tokens, which kube-controller-manager signs with the same key, are valid for the API
  * server itself while their Secret contains them.
@@ -12,6 +12,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/auth/authn_token.h"
+#include "api/server/credentials/check.h"
 
 #define EXTRA "authentication.kubernetes.io/"
 #define NOTE  "authentication.k8s.io/"
@@ -211,6 +212,7 @@ static struct err *check_service_account_token(struct api_auth *auth,
 {
 	struct token_keys *keys = auth_keys(auth);
 	struct token_claims claims;
+	struct credential credential;
 	struct rbac_texts good_for;
 	bool ours;
 	struct err *e = read_token(auth, issuers, a, text, keys, &claims, &ours);
@@ -230,6 +232,8 @@ static struct err *check_service_account_token(struct api_auth *auth,
 		TRY(check_objects(auth, a, &claims, now_s));
 	}
 	set_user(a, &claims, &ret->user);
+	credential = credential_of_claims(&claims, text, ret->user.name);
+	TRY(credential_check_token(auth_credentials(auth), &credential, text, now_s));
 	if (claims.stale_s > 0 && now_s > claims.stale_s)
 		value_set_str(a, &ret->notes, NOTE "stale-token",
 			      arena_printf(a, "subject: %s, seconds after warning threshold: %lld",
@@ -264,8 +268,15 @@ struct err *auth_check_token_of(struct api_auth *auth, const struct token_issuer
 		return NULL;
 	/* The others are valid for the API server's own audiences. */
 	ret->audiences = intersect_audiences(a, own.items, own.count, audiences);
-	*ret_known = ret->audiences.count > 0 &&
-		     (check_bootstrap_token(auth, a, token, now_s, &ret->user) ||
-		      auth_token_file_find(auth, token, a, &ret->user));
+	if (ret->audiences.count == 0)
+		return NULL;
+	if (check_bootstrap_token(auth, a, token, now_s, &ret->user)) {
+		const struct credential c = credential_of_join_token(token, ret->user.name);
+
+		TRY(credential_check_token(auth_credentials(auth), &c, token, now_s));
+		*ret_known = true;
+	} else {
+		*ret_known = auth_token_file_find(auth, token, a, &ret->user);
+	}
 	return NULL;
 }

@@ -5,19 +5,22 @@
  * only pauses during that time. As in Kubernetes, a stream outlasts the expiry of a credential.
  *
  * While a webhook fails or has not answered, only RBAC can withdraw a right: one that it had granted.
- * Nodes and certificates of system:masters are not checked, so an idle cluster has no timer for this.
+ * Nodes are not checked. Certificates of system:masters are checked only after a revocation, so an idle cluster
+ * has no timer for this.
  */
 #include "api/server/auth/lasting_rights.h"
 
 #include "api/machinery/authorizer_reason.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/auth/auth.h"
+#include "api/server/credentials/records.h"
 #include "api/server/login/attempt.h"
 #include "api/server/login/login.h"
 #include "api/server/request_work.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "base/array.h"
+#include "net/conn/conn_peer_id.h"
 
 #define CHECK_MS   2000
 #define GRACE_MS   5000
@@ -35,6 +38,8 @@ struct lasting_rights {
 	struct attributes at;
 	struct http_header *impersonation; /* Copies, since an upgrade ends the exchange. */
 	size_t impersonation_count;
+	bool has_all_rights; /* No authorizer can refuse it. */
+	struct credential credential;
 	struct bytes static_token;
 	struct bound_object account, secret;
 	uint64_t rbac_version;
@@ -72,7 +77,8 @@ static struct err *check_credential(const struct lasting_rights *l)
 {
 	struct api_server *s = l->r->server;
 
-	if (is_deleted(s, &l->account) || is_deleted(s, &l->secret) ||
+	if (credential_is_revoked(api_store(s), &l->credential) || is_deleted(s, &l->account) ||
+	    is_deleted(s, &l->secret) ||
 	    (l->static_token.len > 0 && !login_has_static_token(s, l->static_token)))
 		return status_new(ERR_UNAUTHORIZED, 401, "Unauthorized", 0, "Unauthorized");
 	return NULL;
@@ -179,7 +185,7 @@ bool lasting_rights_may_send(struct api_request *r, void (*resume)(struct api_re
 {
 	struct lasting_rights *l = r->rights;
 
-	if (l == NULL)
+	if (l == NULL || l->has_all_rights)
 		return true;
 	follow_rbac(l);
 	if (l->refusal != NULL)
@@ -209,8 +215,9 @@ static void check_stream(struct api_request *r)
 	void (*const resume)(struct api_request * r) = l->resume;
 	struct err *e = check_credential(l);
 
-	follow_rbac(l);
-	if (now_ms >= l->due_ms)
+	if (!l->has_all_rights)
+		follow_rbac(l);
+	if (!l->has_all_rights && now_ms >= l->due_ms)
 		ask_authorizers(l);
 	if (e == NULL && l->refusal != NULL && now_ms >= l->refused_ms + GRACE_MS)
 		e = status_new(ERR_FORBIDDEN, 403, "Forbidden", 0, "%s", l->refusal->message);
@@ -223,22 +230,29 @@ static void check_stream(struct api_request *r)
 }
 
 /* The end of one request may free others, and the last one a server that closes. */
-static void on_check(struct loop_timer *timer)
+void lasting_rights_review(struct api_server *s)
 {
-	struct api_server *s = container_of(timer, struct api_server, lasting_timer);
 	struct api_request **requests = NULL;
 	scoped_arena a = { 0 };
 	size_t count = 0;
 
-	loop_timer_start(timer, CHECK_MS);
 	LIST_FOR(link, &s->lasting) {
+		const struct lasting_rights *l = container_of(link, struct lasting_rights, link);
+
+		if (!l->has_all_rights && !loop_timer_active(&s->lasting_timer))
+			loop_timer_start(&s->lasting_timer, CHECK_MS);
 		ARENA_GROW_BY_COUNT(&a, requests, count);
-		requests[count++] = request_ref(container_of(link, struct lasting_rights, link)->r);
+		requests[count++] = request_ref(l->r);
 	}
 	for (size_t i = 0; i < count; i++) {
 		check_stream(requests[i]);
 		request_unref(requests[i]);
 	}
+}
+
+static void on_check(struct loop_timer *timer)
+{
+	lasting_rights_review(container_of(timer, struct api_server, lasting_timer));
 }
 
 /* ---- the list ---- */
@@ -264,29 +278,55 @@ static struct bound_object bind_object(struct api_request *r, const char *prefix
 	return (struct bound_object){ created != 0 ? key : NULL, created };
 }
 
-static struct bound_object bind_secret(struct api_request *r, const char *ns, struct bytes text)
+/* "X509SHA256=..." or "JTI=...", as authentication has noted it; else "". */
+static const char *find_credential_id(struct api_request *r)
 {
+	return value_cstr(&r->arena,
+			  value_at(value_get(&find_sender(r)->extra, CREDENTIAL_ID_EXTRA), 0));
+}
+
+static void note_account_token(struct lasting_rights *l, const char *ns, struct bytes text)
+{
+	struct api_request *r = l->r;
+	const char *id = find_credential_id(r);
 	scoped_arena a = { 0 };
 	struct token token;
 	scoped_err struct err *e = token_parse(&a, text, &token);
 
-	if (e != NULL || !token.claims.secret.given)
-		return (struct bound_object){ 0 };
-	return bind_object(r, KEYS_SECRETS, ns, token.claims.secret.name);
+	if (e == NULL) {
+		l->credential = credential_of_claims(&token.claims, text, find_sender(r)->name);
+		if (token.claims.secret.given)
+			l->secret = bind_object(r, KEYS_SECRETS, ns, token.claims.secret.name);
+	} else if (bytes_has_prefix(BYTES_STR(id), BYTES_STR("JTI="))) {
+		/* Authentication has taken the token of a WebSocket out of the request. */
+		credential_set_token_id(&l->credential, id + strlen("JTI="));
+	}
 }
 
 static void note_credential(struct lasting_rights *l, struct api_request *r)
 {
 	const struct bytes token = auth_bearer_token(http_header_get(r->x, "authorization"));
+	const char *sender = find_sender(r)->name, *ns, *name;
 	struct arena *a = &r->arena;
-	const char *ns, *name;
+	struct bytes id, secret;
 
-	if (token.len > 0 && login_has_static_token(r->server, token)) {
+	l->credential.issued_s = CREDENTIAL_NO_TIME;
+	if (bytes_has_prefix(BYTES_STR(find_credential_id(r)), BYTES_STR("X509SHA256="))) {
+		l->credential =
+			credential_of_certificate(conn_peer(r->x->conn), conn_peer_id(r->x->conn));
+		l->credential.user = sender; /* The request may outlive its connection. */
+		if (user_is_service_account(a, sender, &ns, &name))
+			l->account = bind_object(r, KEYS_SERVICE_ACCOUNTS, ns, name);
+	} else if (token.len > 0 && login_has_static_token(r->server, token)) {
 		l->static_token = copy_bytes(a, token);
-	} else if (user_is_service_account(a, find_sender(r)->name, &ns, &name)) {
+	} else if (bootstrap_token_parse(token, &id, &secret)) {
+		l->credential = credential_of_join_token(token, sender);
+		l->secret =
+			bind_object(r, KEYS_SECRETS, BOOTSTRAP_TOKEN_NAMESPACE,
+				    arena_printf(a, BOOTSTRAP_TOKEN_NAME "%.*s", BYTES_ARGS(id)));
+	} else if (user_is_service_account(a, sender, &ns, &name)) {
 		l->account = bind_object(r, KEYS_SERVICE_ACCOUNTS, ns, name);
-		if (token.len > 0)
-			l->secret = bind_secret(r, ns, token);
+		note_account_token(l, ns, token);
 	}
 	for (size_t i = 0; i < r->x->header_count; i++) {
 		const struct http_header *h = &r->x->headers[i];
@@ -303,20 +343,24 @@ void lasting_rights_begin(struct api_request *r)
 {
 	const struct user *sender = find_sender(r);
 	struct api_server *s = r->server;
+	struct lasting_rights *l;
 
 	ASSERT(r->rights == NULL);
-	if (r->x->conn == NULL || auth_of(s) == NULL || user_node_name(sender) != NULL ||
-	    (user_in_group(sender, "system:masters") && r->impersonator.name == NULL &&
-	     http_header_get(r->x, "authorization").len == 0))
+	if (r->x->conn == NULL || auth_of(s) == NULL || user_node_name(sender) != NULL)
 		return;
-	r->rights = ARENA_NEW(&r->arena, struct lasting_rights);
+	l = r->rights = ARENA_NEW(&r->arena, struct lasting_rights);
 	/* RBAC may have changed since the decision, so the first check repeats it. */
-	*r->rights = (struct lasting_rights){ .r = r, .at = r->at };
-	note_credential(r->rights, r);
-	err_free(ask_rbac(r->rights));
-	if (list_empty(&s->lasting))
+	*l = (struct lasting_rights){ .r = r, .at = r->at };
+	l->has_all_rights = user_in_group(sender, "system:masters") &&
+			    r->impersonator.name == NULL &&
+			    http_header_get(r->x, "authorization").len == 0;
+	note_credential(l, r);
+	list_push_back(&s->lasting, &l->link);
+	if (l->has_all_rights)
+		return;
+	err_free(ask_rbac(l));
+	if (!loop_timer_active(&s->lasting_timer))
 		loop_timer_start(&s->lasting_timer, CHECK_MS);
-	list_push_back(&s->lasting, &r->rights->link);
 }
 
 void lasting_rights_end(struct api_request *r)

@@ -6,6 +6,7 @@
 #include "api/machinery/authorizer_reason.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
+#include "api/server/credentials/check.h"
 #include "api/server/login/login.h"
 #include "api/server/strategy/rules.h"
 #include "base/limits.h"
@@ -185,6 +186,23 @@ static struct user read_user(struct api_request *r)
 	};
 }
 
+/* A review can be about the client of a node's port, whose certificate only a master knows to be revoked. */
+static enum decision decide_review(struct api_request *r, struct user *user,
+				   const struct attributes *at, const char **ret_reason)
+{
+	struct api_auth *auth = auth_of(r->server);
+	scoped_err struct err *e = NULL;
+
+	if (auth != NULL)
+		e = credential_check_subject(auth_credentials(auth), r->a, user,
+					     user_node_name(&r->user) != NULL,
+					     loop_wall_ms(r->loop) / 1000);
+	if (e == NULL)
+		return api_authorize(r->server, user, at, r->a, ret_reason);
+	*ret_reason = arena_strdup(r->a, e->message);
+	return DECISION_DENY;
+}
+
 struct err *review_access(struct api_request *r, bool self, bool local)
 {
 	struct field_errors errors = { .arena = r->a };
@@ -200,7 +218,7 @@ struct err *review_access(struct api_request *r, bool self, bool local)
 		return status_invalid("authorization.k8s.io", "", "", &errors);
 	at = read_attributes(r);
 	user = self ? r->user : read_user(r);
-	decision = api_authorize(r->server, &user, &at, r->a, &reason);
+	decision = decide_review(r, &user, &at, &reason);
 	if (reason == login_unanswered)
 		return login_unanswered_error();
 	value_set(r->a, &status, "allowed", value_bool(decision == DECISION_ALLOW));

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: a POST whose object is not stored: decode, default, admit, review, respond with 201. Needs no
- * write, but may wait for admission webhooks.
+ * wiring: a POST whose object is not stored: decode, default, admit, review, respond with 201. It may
+ * wait for admission webhooks. Only the record of a token is written.
  */
 #include "api/machinery/defaults.h"
 #include "api/server/admission.h"
+#include "api/server/credentials/issuing.h"
 #include "api/server/flow.h"
 #include "api/server/login/attempt.h"
 #include "api/server/options.h"
@@ -54,6 +55,11 @@ static void send_result(struct api_request *r, struct err *e)
 	request_unref(r);
 }
 
+static void send_token(struct api_request *r)
+{
+	send_result(r, NULL);
+}
+
 struct review_attempt {
 	struct api_request *r;
 	struct login_attempt attempt;
@@ -69,6 +75,8 @@ static void try_review(struct login_attempt *t)
 	if (login_attempt_wait(t, r->loop, try_review)) {
 		err_free(e);
 		flow_unseat(r);
+	} else if (e == NULL && is_token_request(r)) {
+		credential_record_token(r, send_token);
 	} else {
 		send_result(r, e);
 	}

@@ -63,6 +63,22 @@ static const char *describe_change(struct arena *a, const Tripod__V1__MachinesRe
 			    arena_text(a, buf_bytes(&name)), m->dry_run ? "&dryRun=All" : "");
 }
 
+/* Names the first of each selection. The master's log has all that are revoked. */
+static const char *describe_revocation(struct arena *a, const Tripod__V1__CredentialsRequest *c)
+{
+	const char *id = c->n_id > 0 ? c->id[0] : c->n_held > 0 ? c->held[0]->id : "";
+	scoped_buf text = { 0 };
+
+	buf_printf(&text, "verb=%s&id=",
+		   c->verb == TRIPOD__V1__CREDENTIALS_REQUEST__VERB__RECORD ? "record" : "revoke");
+	buf_add_escaped(&text, BYTES_STR(arena_printf(a, "%.32s", id)), "");
+	buf_add_str(&text, "&user=");
+	buf_add_escaped(&text,
+			BYTES_STR(arena_printf(a, "%.253s", c->n_user > 0 ? c->user[0] : "")), "");
+	buf_add_str(&text, c->dry_run ? "&dryRun=All" : "");
+	return arena_text(a, buf_bytes(&text));
+}
+
 /* Refusals and decisions are recorded, but neither transfers nor polls. */
 static void audit_call(struct pending_call *p)
 {
@@ -86,6 +102,12 @@ static void audit_call(struct pending_call *p)
 	if (strcmp(p->c.method, "Machines") == 0) {
 		is_routine = m->verb == TRIPOD__V1__MACHINES_REQUEST__VERB__LIST;
 		query = is_routine ? "" : describe_change(p->call->arena, m);
+	}
+	if (strcmp(p->c.method, "Credentials") == 0) {
+		const Tripod__V1__CredentialsRequest *c = (const void *)p->c.request;
+
+		is_routine = c->verb == TRIPOD__V1__CREDENTIALS_REQUEST__VERB__LIST;
+		query = is_routine ? "" : describe_revocation(p->call->arena, c);
 	}
 	if (!is_routine || (p->c.error != NULL && p->c.error->code == ERR_FORBIDDEN))
 		join_audit(p->call, &(struct join_outcome){ &p->user, query, p->c.error });
@@ -165,6 +187,7 @@ static const struct grpc_method methods[] = {
 	METHOD("Upgrade", upgrade_request, upgrade_plan),
 	METHOD("Reboot", reboot_request, reboot_plan),
 	METHOD("Machines", machines_request, machine_list),
+	METHOD("Credentials", credentials_request, credential_list),
 };
 
 const struct grpc_service api_maintenance_service = {

@@ -7,7 +7,9 @@
  */
 #include <stdatomic.h>
 
+#include "api/server/auth/auth.h"
 #include "api/server/auth/lasting_rights.h"
+#include "api/server/credentials/check.h"
 #include "api/server/auth/old_certificates.h"
 #include "api/server/flow.h"
 #include "api/server/hold.h"
@@ -150,13 +152,26 @@ static bool send_status(struct grpc_call *call)
 	return grpc_send(call, &reply.base);
 }
 
+static bool has_administrators_certificate(const struct grpc_call *call)
+{
+	struct api_auth *auth = auth_of(call->user);
+	scoped_err struct err *e = NULL;
+
+	if (!api_peer_is_master(call->peer))
+		return false;
+	if (auth != NULL)
+		e = credential_check_certificate(auth_credentials(auth), call->exchange->conn,
+						 false, loop_wall_ms(call->loop) / 1000);
+	return e == NULL;
+}
+
 void state_status(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	const struct api_server *s = call->user;
 
 	/* `tripod status` asks with an administrator's certificate while keys are replaced, and must not count as a user
 	 * of the old ones. */
-	if (!s->config.unlimited && !api_peer_is_master(call->peer) &&
+	if (!s->config.unlimited && !has_administrators_certificate(call) &&
 	    state_call_begin_path(call) == NULL)
 		return;
 	send_status(call);

@@ -22,6 +22,7 @@
 #include "api/machinery/gates.h"
 #include "api/machinery/metadata.h"
 #include "api/server/auth/rbac.h"
+#include "api/server/credentials/issuing.h"
 #include "api/server/value_limit.h"
 #include "api/server/verbs/ownership.h"
 #include "api/server/strategy/apiextensions/custom_resource.h"
@@ -352,6 +353,8 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 	if (st->warn_status != NULL && status)
 		st->warn_status(r);
 	TRY(api_admit_validate(&ad));
+	if (status)
+		credential_record_signed(r);
 	*ret_unchanged = !r->old_is_outdated && ownership_unchanged(r);
 	return NULL;
 }

@@ -78,6 +78,11 @@ struct store_kv *store_get_now(struct store *s, struct bytes key, int64_t *ret_r
 	return i == s->count ? NULL : store_kv_ref(s->kvs[i]);
 }
 
+int64_t store_revision(const struct store *s)
+{
+	return s->revision;
+}
+
 void store_range_now(struct store *s, const Tripod__Log__Range *range, struct arena *arena,
 		     struct store_range_result *ret)
 {
@@ -481,6 +486,12 @@ const struct tls_peer *fixture_peer(const struct conn *conn) __asm__("__wrap_con
 const struct tls_peer *fixture_peer(const struct conn *conn)
 {
 	return &((const struct fake_exchange *)conn)->peer;
+}
+
+const char *fixture_peer_id(const struct conn *conn) __asm__("__wrap_conn_peer_id");
+const char *fixture_peer_id(const struct conn *conn)
+{
+	return "";
 }
 
 /* Keeps the last warning. */

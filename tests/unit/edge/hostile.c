@@ -10,7 +10,7 @@
 #include "agent/edge/prober.h"
 #include "agent/server/port.h"
 #include "agent/server/port_step.h"
-#include "agent/server/server_impl.h"
+#include "agent/server/recheck.h"
 #include "base/os/file.h"
 #include "net/tls/pki.h"
 #include "tests/lib/test.h"
@@ -317,6 +317,23 @@ struct server_review *server_review_first_request(struct agent_server *s,
 
 void server_review_cancel(struct server_review *r)
 {
+}
+
+/* The server of these tests reviews no streams. */
+bool server_client_is_master(const struct http_exchange *x)
+{
+	return false;
+}
+
+struct err *recheck_begin(struct list *all, struct agent_server *s, struct http_exchange *x,
+			  const char *verb, const char *subresource)
+{
+	return NULL;
+}
+
+void recheck_end_all(struct list *all)
+{
+	CHECK(list_empty(all));
 }
 
 struct outcome {

@@ -142,7 +142,8 @@ static void check_refused(const struct tls_keeper *k, const struct buf *transcri
 {
 	struct tls_peer peer = { 0 };
 	scoped_arena a = { 0 };
-	struct err *e = tls_keeper_verify(k, buf_bytes(transcript), &a, &peer);
+	struct err *e =
+		tls_keeper_verify(k, buf_bytes(transcript), &a, &peer, &(struct tls_peer_id){ "" });
 
 	CHECK(e != NULL && strstr(e->message, why) != NULL);
 	CHECK_ERR(e, ERR_UNAUTHORIZED);
@@ -157,7 +158,8 @@ static void check_accepted(struct tls_keeper *k, const struct client *client)
 	struct tls_peer peer;
 
 	shake_hands(k, tls_keeper_nonce(k), client, &transcript);
-	CHECK_OK(tls_keeper_verify(k, buf_bytes(&transcript), &a, &peer));
+	CHECK_OK(tls_keeper_verify(k, buf_bytes(&transcript), &a, &peer,
+				   &(struct tls_peer_id){ "" }));
 	CHECK(peer.verified);
 	CHECK_STR(peer.common_name, "master");
 	CHECK_STR(peer.organizations[0], "group");
