@@ -95,6 +95,8 @@ const char *guards_finish(struct guards *g)
 		guards_refuse(g, "there are more than %d rate limits and authentication servers",
 			      GATEWAY_GUARD_PAUSES_MAX);
 	guards_spend(g, GATEWAY_COPY_COST * g->steps.len);
+	if (g->body_bytes > 0)
+		guards_add_number(g, "body_bytes", g->body_bytes);
 	guards_add_step(g, "admit", "", "");
 	steps = arena_text(g->a, bytes_trim(buf_bytes(&g->steps), " "));
 	buf_deinit(&g->steps);
@@ -109,6 +111,27 @@ static bool check_reference(struct guards *g, const char *reference)
 		return true;
 	guards_refuse(g, "\"%.320s\" must have the form NAMESPACE-NAME" PROVIDER, reference);
 	return false;
+}
+
+/* The proxy buffers nothing, and does not count responses. */
+static void read_buffering(struct guards *g, const struct value *v)
+{
+	static const struct guard_field fields[] = { { "maxRequestBodyBytes", GUARD_NUMBER },
+						     { "maxResponseBodyBytes", GUARD_NUMBER },
+						     { "memRequestBodyBytes", GUARD_IGNORED },
+						     { "memResponseBodyBytes", GUARD_IGNORED },
+						     { "retryExpression", GUARD_IGNORED },
+						     { 0 } };
+	const int64_t bytes = value_integer(value_get(v, "maxRequestBodyBytes"));
+
+	if (!guards_check_fields(g, v, fields))
+		return;
+	if (value_integer(value_get(v, "maxResponseBodyBytes")) > 0)
+		guards_refuse(g, "maxResponseBodyBytes is not supported");
+	else if (bytes == 0)
+		guards_warn(g, "buffering has no effect without maxRequestBodyBytes");
+	else if (g->body_bytes == 0 || bytes < g->body_bytes)
+		g->body_bytes = bytes;
 }
 
 static void read_chain(struct guards *g, const struct value *v)
@@ -154,7 +177,7 @@ static const struct middleware_type {
 	void (*resolve)(struct guards *g, const struct value *v);
 } types[] = {
 	{ "basicAuth", guards_read_basic_auth, guards_resolve_basic_auth },
-	{ "buffering", NULL },
+	{ "buffering", read_buffering },
 	{ "chain", read_chain, resolve_chain },
 	{ "circuitBreaker", NULL },
 	{ "compress", NULL },

@@ -21,7 +21,7 @@
  *   redirect             scheme, port                unless the request has both
  *   redirect_like        expression, replacement     if that changes the URL
  *   prefix, strip        prefix                      strip removes the first that matches
- *   admit                                            the last step
+ *   admit                                            the last step; limits the body to body_bytes
  */
 #ifndef CTRL_GATEWAY_GUARDS_H
 #define CTRL_GATEWAY_GUARDS_H
@@ -41,6 +41,7 @@ struct guards {
 	struct buf steps;
 	size_t middleware_count, rate_count, server_count;
 	bool has_allow_list;
+	int64_t body_bytes; /* The lowest limit for the body of a request; 0 = none. */
 	const char *warning; /* The last one. */
 	struct fault fault;  /* With one, all requests must be refused. */
 };

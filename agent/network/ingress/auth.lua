@@ -212,3 +212,37 @@ core.register_action("pass_certificate", { "http-req" }, function(txn)
 	txn.http:req_set_header("ssl-client-cert",
 		escape("-----BEGIN CERTIFICATE-----\n" .. lines .. "\n-----END CERTIFICATE-----\n"))
 end)
+
+-- An element of DER at a position: where its content begins, and where the next element does.
+local function read_element(der, at)
+	local length, content = string.unpack("B", der, at + 1)
+	if length >= 0x80 then
+		length, content = string.unpack(">I" .. length - 0x80, der, content)
+	end
+	return content, content + length
+end
+
+-- After the optional version come serial number, algorithm, issuer, validity and subject (RFC 5280, 4.1).
+local function is_self_issued(der, content)
+	local at, fields = read_element(der, content), {}
+	if der:byte(at) == 0xa0 then
+		at = select(2, read_element(der, at))
+	end
+	for i = 1, 5 do
+		local _, after = read_element(der, at)
+		fields[i], at = der:sub(at, after - 1), after
+	end
+	return fields[3] == fields[5]
+end
+
+-- HAProxy has no setting for the depth of a chain, so this counts the intermediate CAs that the client has sent.
+core.register_action("check_depth", { "http-req" }, function(txn)
+	local chain, at, count = txn.f:ssl_c_chain_der() or "", 1, 0
+	while at <= #chain do
+		local content, after = read_element(chain, at)
+		count, at = count + (is_self_issued(chain, content) and 0 or 1), after
+	end
+	if count <= tonumber(txn:get_var("txn.depth")) then
+		txn:unset_var("txn.depth")
+	end
+end)

@@ -87,6 +87,23 @@ static const char last_rules[] =
 	"}\n"
 	"\thttp-request set-var(txn.pool) var(txn.pool),field(2,;) if { var(txn.host) -m found }\n";
 
+/*
+ * body.lua counts a body of unknown length. A request with a safe method waits for its first byte, which chooses the
+ * backend with that filter. Without Lua, such a body is refused.
+ */
+static const char unknown_lengths[] =
+	"\tacl counts_body var(txn.body) -m found\n"
+	"\thttp-request unset-var(txn.body) if counts_body { req.hdr(Content-Length) -m found }\n"
+	"\t.if feature(LUA)\n"
+	"\thttp-request wait-for-body time 60s at-least 1 "
+	"if counts_body { method GET HEAD OPTIONS } !{ req.hdr(Upgrade) -m found }\n"
+	"\t.else\n"
+	"\thttp-request wait-for-body time 60s at-least 1 "
+	"if counts_body !{ req.hdr(Upgrade) -m found }\n"
+	"\thttp-request return status 411 if counts_body { req.body_size gt 0 } || "
+	"counts_body { req.hdr(Transfer-Encoding) -m found }\n"
+	"\t.endif\n";
+
 /* Any program of the node can connect to the successor, which therefore offers no pool that could have a
  * client certificate. */
 static const char to_successor[] =
@@ -235,8 +252,15 @@ static void begin_requests(const struct ingress_settings *s, const char *port, s
 	write_forwarded(s, port, out);
 }
 
-static void end_requests(struct buf *out)
+static bool may_limit_bodies(const struct ingress_routes *routes)
 {
+	return routes->has_options || routes->has_guards;
+}
+
+static void end_requests(const struct ingress_routes *routes, struct buf *out)
+{
+	if (may_limit_bodies(routes))
+		buf_add_str(out, unknown_lengths);
 	buf_add_str(out, to_successor);
 	buf_add_str(out, USE_BACKEND);
 }
@@ -280,7 +304,7 @@ static void write_gateway_requests(const struct ingress_settings *s,
 		write_ingress_rules(s, routes, out);
 	else
 		ingress_guards_write_rules(routes, has_ipv4(s), out);
-	end_requests(out);
+	end_requests(routes, out);
 }
 
 static void write_gateway_connections(const struct ingress_settings *s,
@@ -325,7 +349,7 @@ static void write_ingress_frontend(const struct ingress_settings *s,
 	if (routes->has_acme)
 		ingress_acme_write_rules("!{ ssl_fc }", out);
 	write_ingress_rules(s, routes, out);
-	end_requests(out);
+	end_requests(routes, out);
 }
 
 /* ---- backends ---- */
@@ -424,6 +448,8 @@ static void write_scripts(const struct ingress_settings *s, const struct ingress
 	const bool has_auth = routes->has_auth || routes->has_clients || routes->has_guards;
 
 	buf_add_str(out, "\t.if feature(LUA)\n\tlua-load-per-thread once.lua\n\t.endif\n");
+	if (may_limit_bodies(routes))
+		buf_add_str(out, "\t.if feature(LUA)\n\tlua-load-per-thread body.lua\n\t.endif\n");
 	if (has_auth || routes->port_count > 0)
 		buf_printf(out,
 			   "\t.if feature(LUA)\n"

@@ -194,6 +194,7 @@ static void add_fixed_files(struct ingress *i, struct ingress_routes *routes, st
 	add_fixed_file(i, routes, "haproxy.cfg", config);
 	add_fixed_file(i, routes, INGRESS_POOLS_FILE, buf_bytes(&slots->pools.current));
 	add_fixed_file(i, routes, "auth.lua", ingress_auth_lua);
+	add_fixed_file(i, routes, "body.lua", ingress_body_lua);
 	add_fixed_file(i, routes, "buckets.lua", ingress_buckets_lua);
 	add_fixed_file(i, routes, "gateway.lua", ingress_gateway_lua);
 	add_fixed_file(i, routes, "once.lua", ingress_once_lua);

@@ -90,6 +90,7 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/scripts.h
 ingress_lua = \
 	agent/network/ingress/auth.lua \
+	agent/network/ingress/body.lua \
 	agent/network/ingress/gateway.lua \
 	agent/network/ingress/once.lua \
 	agent/network/ingress/request.lua \
@@ -99,6 +100,7 @@ ingress_lua = \
 	agent/network/ingress/guards/guards_headers.lua
 ingress_lua_c = \
 	agent/network/ingress/auth_lua.c \
+	agent/network/ingress/body_lua.c \
 	agent/network/ingress/gateway_lua.c \
 	agent/network/ingress/once_lua.c \
 	agent/network/ingress/request_lua.c \

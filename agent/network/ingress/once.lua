@@ -4,7 +4,7 @@
 -- the client's connection silently or send REFUSED_STREAM, and clients then repeat even a POST. No directive
 -- turns that off (abort_keep_alive in http_ana.c). A rule of the backend sets txn.answered.
 --
-local once = { id = "once", flags = filter.FLT_CFG_FL_HTX }
+once = { id = "once", flags = filter.FLT_CFG_FL_HTX }
 once.__index = once
 
 function once.new()

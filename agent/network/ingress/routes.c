@@ -602,6 +602,8 @@ static void add_clients(struct maker *m, const struct ingress_host *served)
 	add_named_option(m, host, "clients", c->optional ? "optional" : "on");
 	if (c->pass)
 		add_named_option(m, host, "pass", "1");
+	if (c->depth > 0)
+		add_named_option(m, host, "depth", arena_printf(m->a, "%d", c->depth));
 	if (c->page != NULL)
 		add_named_option(m, host, "page", c->page);
 	if (c->name == NULL)

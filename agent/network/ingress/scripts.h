@@ -6,6 +6,7 @@
 #include "base/mem.h"
 
 extern const struct bytes ingress_auth_lua;
+extern const struct bytes ingress_body_lua;
 extern const struct bytes ingress_buckets_lua;
 extern const struct bytes ingress_gateway_lua;
 extern const struct bytes ingress_once_lua;

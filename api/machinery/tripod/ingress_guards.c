@@ -18,12 +18,15 @@ static const char *const guards[] = {
 	"haproxy-ingress.github.io/config-backend",
 	"haproxy-ingress.github.io/denylist-source-range",
 	"haproxy-ingress.github.io/oauth",
+	"haproxy-ingress.github.io/secure-verify-ca-secret",
+	"haproxy-ingress.github.io/waf",
 	"haproxy-ingress.github.io/whitelist-source-range",
 	"haproxy.org/allow-list",
 	"haproxy.org/auth-type",
 	"haproxy.org/backend-config-snippet",
 	"haproxy.org/blacklist",
 	"haproxy.org/deny-list",
+	"haproxy.org/server-ca",
 	"haproxy.org/whitelist",
 	"ingress.kubernetes.io/allowlist-source-range",
 	"ingress.kubernetes.io/auth-secret",
@@ -36,16 +39,51 @@ static const char *const guards[] = {
 	"ingress.kubernetes.io/whitelist-source-range",
 	"konghq.com/plugins",
 	"nginx.com/jwt-key",
+	"nginx.ingress.kubernetes.io/auth-proxy-set-headers",
 	"nginx.ingress.kubernetes.io/configuration-snippet",
 	"nginx.ingress.kubernetes.io/modsecurity-snippet",
 	"nginx.ingress.kubernetes.io/server-snippet",
 	"nginx.org/basic-auth-secret",
+	"nginx.org/limit-req-rate",
 	"nginx.org/location-snippets",
 	"nginx.org/server-snippets",
 	"traefik.ingress.kubernetes.io/auth-type",
+	"traefik.ingress.kubernetes.io/buffering",
+	"traefik.ingress.kubernetes.io/rate-limit",
 	"traefik.ingress.kubernetes.io/router.tls.options",
 	"traefik.ingress.kubernetes.io/whitelist-source-range",
 };
+
+/* These are guards unless their value turns them off. */
+static const char *const switched_guards[] = {
+	"haproxy-ingress.github.io/limit-connections",
+	"haproxy-ingress.github.io/limit-rps",
+	"haproxy.org/rate-limit-requests",
+	"ingress.kubernetes.io/limit-connections",
+	"ingress.kubernetes.io/limit-rps",
+	"nginx.ingress.kubernetes.io/enable-global-auth",
+	"nginx.ingress.kubernetes.io/enable-modsecurity",
+	"nginx.ingress.kubernetes.io/enable-owasp-core-rules",
+	"nginx.ingress.kubernetes.io/limit-rate",
+	"nginx.ingress.kubernetes.io/proxy-ssl-verify",
+	"traefik.ingress.kubernetes.io/max-conn-amount",
+};
+static const char *const words_for_off[] = { "0", "f", "false", "off" };
+
+/* Other names of proxy-body-size. */
+static const char *const body_sizes[] = {
+	"haproxy-ingress.github.io/proxy-body-size",
+	"ingress.kubernetes.io/proxy-body-size",
+	"nginx.org/client-max-body-size",
+};
+
+static bool is_listed(struct bytes text, const char *const *list, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (bytes_eq_nocase(text, list[i]))
+			return true;
+	return false;
+}
 
 bool ingress_annotation_is_of_a_proxy(struct bytes key)
 {
@@ -104,11 +142,11 @@ enum ingress_guard ingress_guard_of(const struct member *annotation)
 	if (bytes_eq_nocase(key, "kubernetes.io/ingress.allow-http") &&
 	    bytes_eq_nocase(text, "false"))
 		return INGRESS_GUARD_TLS;
-	for (size_t i = 0; i < ARRAY_SIZE(guards); i++) {
-		if (bytes_eq_nocase(key, guards[i]))
-			return INGRESS_GUARD_UNKNOWN;
-	}
-	return INGRESS_GUARD_NONE;
+	if (is_listed(key, switched_guards, ARRAY_SIZE(switched_guards)) &&
+	    !is_listed(text, words_for_off, ARRAY_SIZE(words_for_off)))
+		return INGRESS_GUARD_UNKNOWN;
+	return is_listed(key, guards, ARRAY_SIZE(guards)) ? INGRESS_GUARD_UNKNOWN
+							  : INGRESS_GUARD_NONE;
 }
 
 void ingress_guards_mark(struct arena *a, struct value *ingress)
@@ -198,6 +236,9 @@ const char *ingress_option_foreign(struct ingress_reader *r, const struct member
 		return read_matcher(r, &annotation->value);
 	if (bytes_eq_nocase(member_key(annotation), INGRESS_TRAEFIK "router.priority"))
 		return read_priority(r, value_cstr(r->a, &annotation->value));
+	if (is_listed(member_key(annotation), body_sizes, ARRAY_SIZE(body_sizes)))
+		return ingress_option_body_size(
+			r, arena_text(r->a, bytes_trim(value_bytes(&annotation->value), BLANKS)), "");
 	if (guard == INGRESS_GUARD_NONE)
 		return judge_effect(member_key(annotation));
 	if (guard == INGRESS_GUARD_MIDDLEWARES)

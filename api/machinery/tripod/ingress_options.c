@@ -129,6 +129,16 @@ static const char *read_elsewhere(struct ingress_reader *r, const char *text, co
 	return arena_printf(r->a, "has no effect without %s", argument);
 }
 
+/* Like read_elsewhere, for a part of a guard that would be missing. */
+static const char *read_part_of_guard(struct ingress_reader *r, const char *text,
+				      const char *argument)
+{
+	if (text[0] == '\0' || strcmp(text, "off") == 0 ||
+	    ingress_option_other(r, argument)[0] != '\0')
+		return NULL;
+	return ingress_option_close(r, arena_printf(r->a, "needs %s", argument));
+}
+
 /* ---- redirects ---- */
 
 static const char *read_ssl_redirect(struct ingress_reader *r, const char *text,
@@ -294,13 +304,16 @@ static int64_t parse_size(const char *text)
 	return unit == NULL || end[1] != '\0' ? -1 : n << 10 * (unit - units);
 }
 
-static const char *read_size(struct ingress_reader *r, const char *text, const char *argument)
+const char *ingress_option_body_size(struct ingress_reader *r, const char *text,
+				     const char *argument)
 {
-	int64_t n = parse_size(text);
+	const int64_t n = text[0] == '\0' ? 0 : parse_size(text);
 
-	if (n > 0) /* 0: no limit. */
-		ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)n));
-	return n < 0 ? not_size : NULL;
+	if (n < 0)
+		return ingress_option_close(r, not_size);
+	if (n > 0 && (r->body_bytes == 0 || n < r->body_bytes))
+		r->body_bytes = n;
+	return NULL;
 }
 
 /* All Ingresses share one size of buffers. */
@@ -339,13 +352,21 @@ static bool read_count(const char *text, int64_t max, int64_t *ret)
 	return read_number(text, max, ret, &end) && *end == '\0' && *ret > 0;
 }
 
+/* For a limit that is no positive number. */
+static const char *read_other_limit(struct ingress_reader *r, const char *text)
+{
+	return text[0] == '\0' || strcmp(text, "0") == 0
+		       ? NULL
+		       : ingress_option_close(r, "must be a whole number up to 1000000");
+}
+
 static const char *read_connections(struct ingress_reader *r, const char *text,
 				    const char *argument)
 {
 	int64_t n;
 
 	if (!read_count(text, 1000000, &n))
-		return "must be a positive number";
+		return read_other_limit(r, text);
 	r->o->counts_clients = true;
 	ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)n));
 	return NULL;
@@ -358,7 +379,7 @@ static const char *read_rate(struct ingress_reader *r, const char *text, const c
 	int64_t n, burst, units = strcmp(argument, "second") == 0 ? 1000000 : 600000;
 
 	if (!read_count(text, 1000000, &n))
-		return "must be a positive number";
+		return read_other_limit(r, text);
 	r->o->counts_clients = true;
 	if (!read_count(ingress_option_other(r, "limit-burst-multiplier"), 1000, &burst))
 		burst = 5;
@@ -594,12 +615,6 @@ static const char *read_weight(struct ingress_reader *r, const char *text, const
 
 /* ---- the table ---- */
 
-/* HAProxy has no limit for the length of a chain. */
-static const char *ignore_depth(struct ingress_reader *r, const char *text, const char *argument)
-{
-	return "has no effect: chains of certificates may have any length";
-}
-
 static const struct ingress_annotation annotations[] = {
 	{ "ssl-redirect", read_ssl_redirect, "" },
 	{ "force-ssl-redirect", read_ssl_redirect, "force" },
@@ -612,7 +627,7 @@ static const struct ingress_annotation annotations[] = {
 	{ "use-regex", read_regex, "" },
 	{ "custom-headers", read_headers, "" },
 	{ "upstream-vhost", read_printable, "vhost" },
-	{ "proxy-body-size", read_size, "body" },
+	{ "proxy-body-size", ingress_option_body_size, "" },
 	{ "proxy-buffer-size", read_buffer_size, "" },
 	{ "proxy-read-timeout", read_timeout, "proxy-send-timeout" },
 	{ "proxy-send-timeout", read_timeout, "proxy-read-timeout" },
@@ -642,7 +657,7 @@ static const struct ingress_annotation annotations[] = {
 	{ "canary-by-cookie", read_elsewhere, "canary" },
 	{ "x-forwarded-prefix", read_path, "prefix" },
 	{ "auth-type", ingress_option_auth_type, "" },
-	{ "auth-secret", read_elsewhere, "auth-type" },
+	{ "auth-secret", read_part_of_guard, "auth-type" },
 	{ "auth-secret-type", read_elsewhere, "auth-type" },
 	{ "auth-realm", read_elsewhere, "auth-type" },
 	{ "auth-url", ingress_option_auth_url, "" },
@@ -653,11 +668,11 @@ static const struct ingress_annotation annotations[] = {
 	{ "auth-request-redirect", read_elsewhere, "auth-url" },
 	{ "auth-snippet", ingress_option_auth_snippet, "" },
 	{ "auth-tls-secret", ingress_option_clients, "" },
-	{ "auth-tls-verify-client", read_elsewhere, "auth-tls-secret" },
-	{ "auth-tls-verify-depth", ignore_depth, "" },
+	{ "auth-tls-verify-client", read_part_of_guard, "auth-tls-secret" },
+	{ "auth-tls-verify-depth", read_elsewhere, "auth-tls-secret" },
 	{ "auth-tls-pass-certificate-to-upstream", read_elsewhere, "auth-tls-secret" },
 	{ "auth-tls-error-page", read_elsewhere, "auth-tls-secret" },
-	{ "auth-tls-match-cn", read_elsewhere, "auth-tls-secret" },
+	{ "auth-tls-match-cn", read_part_of_guard, "auth-tls-secret" },
 };
 
 /* `name` with its prefix. */
@@ -752,6 +767,8 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 				arena_strndup(a, (const char *)key.data + prefix, key.len - prefix),
 				read_text(a, &m->value));
 	}
+	if (r.body_bytes > 0)
+		ingress_option_add(&r, "body", arena_printf(a, "%lld", (long long)r.body_bytes));
 	ret->has_own_guard = ret->guarded;
 	ret->guarded |= ret->middlewares != NULL;
 	ret->ignores_guards = value_is(value_get(list, INGRESS_GUARDS), "ignore");

@@ -24,12 +24,23 @@ const char *ingress_clients_secret(struct arena *a, const struct value *ingress)
 		       : ingress_option_secret(&r, "auth-tls-secret");
 }
 
+/* Returns -1 for an invalid value. As in ingress-nginx, "0" means 1. */
+static int parse_depth(const char *text)
+{
+	if (text[0] == '\0')
+		return 0;
+	if (strlen(text) > 3 || text[strspn(text, "0123456789")] != '\0')
+		return -1;
+	return max((int)strtol(text, NULL, 10), 1);
+}
+
 const char *ingress_option_clients(struct ingress_reader *r, const char *text, const char *argument)
 {
 	const char *verify = client_verification(r),
 		   *pass = ingress_option_other(r, "auth-tls-pass-certificate-to-upstream"),
 		   *page = ingress_option_other(r, "auth-tls-error-page"),
 		   *name = ingress_option_other(r, "auth-tls-match-cn");
+	const int depth = parse_depth(ingress_option_other(r, "auth-tls-verify-depth"));
 	struct ingress_clients *c = &r->o->clients;
 	bool passes = false;
 
@@ -51,11 +62,14 @@ const char *ingress_option_clients(struct ingress_reader *r, const char *text, c
 	    (strncmp(name, "CN=", 3) != 0 || ingress_path_check(r->a, BYTES_STR(name)) != NULL))
 		return ingress_option_close(r, "auth-tls-match-cn must be \"CN=\" and a "
 					       "regular expression");
+	if (depth < 0)
+		return ingress_option_close(r, "auth-tls-verify-depth must be a number below 1000");
 	r->o->guarded = true;
 	*c = (struct ingress_clients){ .secret = ingress_option_secret(r, "auth-tls-secret"),
 				       .optional = strcmp(verify, "optional") == 0,
 				       .pass = passes,
 				       .page = page[0] == '\0' ? NULL : page,
-				       .name = name[0] == '\0' ? NULL : name };
+				       .name = name[0] == '\0' ? NULL : name,
+				       .depth = depth };
 	return NULL;
 }

@@ -10,6 +10,7 @@ struct ingress_reader {
 	const struct value *ingress;
 	struct ingress_options *o;
 	const char *invalid_alias; /* The last one; NULL = none. */
+	int64_t body_bytes; /* The lowest limit for the body of a request; 0 = none. */
 };
 
 struct ingress_annotation {
@@ -30,6 +31,9 @@ bool ingress_option_has_hosts(const struct value *ingress);
 const char *ingress_option_close(struct ingress_reader *r, const char *why);
 /* `value` must be printable. */
 void ingress_option_add(struct ingress_reader *r, const char *name, const char *value);
+/* Reads a limit for the bodies of requests. Of several, the lowest applies. */
+const char *ingress_option_body_size(struct ingress_reader *r, const char *text,
+				     const char *argument);
 /* Calls `each` for the items of a list, between commas or blanks, until one returns a reason. */
 const char *ingress_option_list(struct ingress_reader *r, const char *text,
 				const char *(*each)(struct ingress_reader *r, const char *item,

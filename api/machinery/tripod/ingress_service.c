@@ -14,7 +14,9 @@ static bool is_guard(const struct member *m)
 	if (bytes_has_prefix(key, BYTES_STR("haproxy.org/")) ||
 	    bytes_has_prefix(key, BYTES_STR("konghq.com/")))
 		return ingress_guard_of(m) == INGRESS_GUARD_UNKNOWN;
-	return bytes_eq_nocase(key, PREFIX "middlewares") && !value_empty(&m->value);
+	/* A ServersTransport may name the CAs that verify pods. */
+	return !value_empty(&m->value) && (bytes_eq_nocase(key, PREFIX "middlewares") ||
+					   bytes_eq_nocase(key, PREFIX "serverstransport"));
 }
 
 static bool read_scheme(struct ingress_service *s, struct bytes scheme)

@@ -217,6 +217,18 @@ def check_middlewares():
     expect("grpc.is_guarded", ask(GATEWAY, "grpc", "POST /a.B/C"), 401)
 
 
+def check_sizes():
+    apply(middleware("four", {"buffering": {"maxRequestBodyBytes": 4}}), *guarded("four"),
+          middleware("three", {"buffering": {"maxRequestBodyBytes": 3}}), *guarded("three four"))
+    for title, address in ("ingress", NODE), ("route", GATEWAY):
+        becomes(f"size.{title}_admits_the_limit", 200, address, "four", "POST /")
+        becomes(f"size.{title}_applies_the_lowest", 413, address, "three-four", "POST /")
+        with socket.create_connection((address, 80), 30) as connection:
+            connection.sendall(b"POST / HTTP/1.1\r\nHost: four.example\r\nTransfer-Encoding: chunked\r\n\r\n"
+                               b"5\r\nlarge\r\n0\r\n\r\n")
+            same(f"size.{title}_counts_chunks", connection.recv(12), b"HTTP/1.1 413")
+
+
 def check_servers():
     apply(middleware("own", {"forwardAuth": {"address": "http://b.example/"}}), *guarded("own"),
           middleware("untrusted", {"forwardAuth": {"address": f"https://{AUTHORITY}:8003/"}}), *guarded("untrusted"))
@@ -434,6 +446,7 @@ if shutil.which("traefik"):
 else:
     print("SKIP traefik: no traefik in TOOLS (dist/packages --test --long fetches it with micromamba)")
 check_middlewares()
+check_sizes()
 check_servers()
 check_filters()
 check_sessions()

@@ -9,6 +9,7 @@
 #define URL         "https://a.example/"
 #define AND         "\",\"" INGRESS_ANNOTATIONS
 #define NO_NETWORKS "must be a list of networks such as 10.0.0.0/8; all requests are refused\n"
+#define CLOSES(why) "closed=1\n!" why "; all requests are refused\n"
 #define OWN_ADDRESS                                                                                \
 	"closed=1\n!auth-url: must not be an address of the node itself; all requests are "        \
 	"refused\n"
@@ -31,7 +32,9 @@ static const struct {
 	  "!temporal-redirect: may have no variables but $scheme, $host, $request_uri, $is_args "
 	  "and $args\n" },
 	{ "upstream-vhost", "$service_name.svc", "!upstream-vhost: may have no variables\n" },
-	{ "auth-secret", "users", "!auth-secret: has no effect without auth-type\n" },
+	{ "auth-secret", "users", CLOSES("auth-secret: needs auth-type") },
+	{ "auth-tls-verify-client", "on", CLOSES("auth-tls-verify-client: needs auth-tls-secret") },
+	{ "auth-tls-verify-client", "off", "" },
 	{ "auth-url", "http://a.n.svc:80/",
 	  "closed=1\n!auth-url: needs the full name of a Service, such as "
 	  "NAME.NAMESPACE.svc.cluster.local; all requests are refused\n" },
@@ -42,9 +45,11 @@ static const struct {
 	{ "upstream-vhost", "a\\u0001", "!upstream-vhost: must be printable ASCII\n" },
 	{ "proxy-body-size", "8m", "body=8388608\n" },
 	{ "proxy-body-size", "0", "" },
-	{ "proxy-body-size", "8x", "!proxy-body-size: must be a size such as 8m\n" },
+	{ "proxy-body-size", "8x", CLOSES("proxy-body-size: must be a size such as 8m") },
+	{ "proxy-body-size", "", "" },
+	{ "proxy-body-size", "2k\",\"nginx.org/client-max-body-size\":\"1k", "body=1024\n" },
 	{ "proxy-body-size", "99999999999999999999g",
-	  "!proxy-body-size: must be a size such as 8m\n" },
+	  CLOSES("proxy-body-size: must be a size such as 8m") },
 	{ "proxy-buffer-size", "16k", "" },
 	{ "proxy-buffer-size", "1m",
 	  "!proxy-buffer-size: headers of a response may have at most 56k\n" },
@@ -72,7 +77,9 @@ static const struct {
 	{ "auth-url", URL "\\n", "auth=1\nauth:url=" URL "\n" },
 	{ "limit-rps", "10", "second=100000\nsecond:burst=5000000\n" },
 	{ "limit-connections", "10", "connections=10\n" },
-	{ "limit-rps", "0", "!limit-rps: must be a positive number\n" },
+	{ "limit-rps", "0", "" },
+	{ "limit-rps", "0.5", CLOSES("limit-rps: must be a whole number up to 1000000") },
+	{ "limit-connections", "x", CLOSES("limit-connections: must be a whole number up to 1000000") },
 	{ "backend-protocol", "grpcs", "protocol 3\n" },
 	{ "backend-protocol", "FCGI", "!backend-protocol: must be HTTP, HTTPS, GRPC or GRPCS\n" },
 	{ "affinity", "cookie", "sticky\n" },
@@ -141,7 +148,7 @@ static const struct {
 	  "closed=1\n!auth-tls-secret: auth-tls-verify-client must be \"on\", \"off\" or "
 	  "\"optional\"; all requests are refused\n" },
 	{ "auth-tls-verify-depth", "1",
-	  "!auth-tls-verify-depth: has no effect: chains of certificates may have any length\n" },
+	  "!auth-tls-verify-depth: has no effect without auth-tls-secret\n" },
 	{ "custom-headers", "other/headers",
 	  "closed=1\n!custom-headers: must be a ConfigMap in the same namespace; all requests are "
 	  "refused\n" },
@@ -338,6 +345,16 @@ TEST(ingress_guards, close_an_ingress_unless_it_ignores_them)
 		{ SNIPPET, "closed", 1 },
 		{ SNIPPET INGRESS_GUARDS ": ignore", "", 1 },
 		{ INGRESS_ANNOTATIONS "server-snippet: ' '", "", 1 },
+		{ INGRESS_ANNOTATIONS "enable-modsecurity: 'true'", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "enable-modsecurity: 'False'", "", 1 },
+		{ INGRESS_ANNOTATIONS "enable-owasp-core-rules: 'yes'", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "enable-global-auth: 'false'", "", 1 },
+		{ INGRESS_ANNOTATIONS "proxy-ssl-verify: 'on'", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "proxy-ssl-verify: 'off'", "", 1 },
+		{ INGRESS_ANNOTATIONS "limit-rate: '100'", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "auth-proxy-set-headers: a", "closed", 1 },
+		{ "ingress.kubernetes.io/proxy-body-size: '0'", "", 0 },
+		{ "ingress.kubernetes.io/proxy-body-size: 1m", "body", 0 },
 		{ "nginx.org/location-snippets: internal;", "closed", 1 },
 		{ "kubernetes.io/ingress.allow-http: 'false'", "ssl", 0 },
 		{ "kubernetes.io/ingress.allow-http: 'true'", "", 0 },

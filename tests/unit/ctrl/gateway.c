@@ -80,6 +80,8 @@ TEST(middleware, what_cannot_be_enforced_closes_the_ingress_with_one_event)
 {
 	static const char *const cases[][2] = {
 		{ "plugin: {a: {}}", "plugin is not supported" },
+		{ "buffering: {maxResponseBodyBytes: 1}", "maxResponseBodyBytes is not supported" },
+		{ "buffering: {maxRequestBodyBytes: 1m}", "must be a whole number" },
 		{ "compress: {}, ipAllowList: {sourceRange: [10.0.0.1]}", "exactly one field" },
 		{ "ipAllowList: {}", "sourceRange is empty" },
 		{ "ipAllowList: {sourceRange: 10.0.0.1}", "must be a list" },

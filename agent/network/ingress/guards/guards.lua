@@ -184,7 +184,19 @@ end
 
 ---- the action ----
 
+-- body.lua counts a body without Content-Length.
+local function limit_body(r, bytes)
+	if (tonumber(r.txn.sf:req_hdr("content-length")) or 0) > bytes then
+		request.refuse(r, 413, "request body too large")
+	end
+	r.txn:set_var("txn.body", math.min(bytes, r.txn:get_var("txn.body") or bytes))
+end
+
 function steps.admit(r)
+	local body_bytes = tonumber(guards.take_parameters(r).body_bytes)
+	if body_bytes then
+		limit_body(r, body_bytes)
+	end
 	local continue = r.on_admitted or request.pass_on
 	continue(r)
 	r.txn:unset_var("txn.guards")
