@@ -109,12 +109,10 @@ bool ingress_nodes_differ(const struct cache_row *old, const struct cache_row *r
 		       cache_has_label(row, LOAD_BALANCER_EXCLUDED, NULL);
 }
 
-bool ingress_is_served(struct reconcile *rc, const struct value *ingress,
-		       const struct value **ret_class)
+bool ingress_is_served(struct reconcile *rc, const struct value *ingress)
 {
 	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_INGRESS_CLASS), "",
 						arena_text(rc->arena, ingress_class_name(ingress)));
 
-	*ret_class = row == NULL ? NULL : cache_read(rc->arena, row);
-	return ingress_class_is_ours(ingress_class_name(ingress), *ret_class);
+	return ingress_class_is_ours(ingress_class_name(ingress), row == NULL ? NULL : cache_read(rc->arena, row));
 }

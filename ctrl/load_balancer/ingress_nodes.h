@@ -18,8 +18,7 @@ size_t ingress_nodes_choose(struct reconcile *rc, bool (*test)(const struct cach
 /* Whether a change of a Node can change these results, or its labels about Ingress. Accepts NULL. */
 bool ingress_nodes_differ(const struct cache_row *old, const struct cache_row *row);
 
-/* Whether the Ingress is of a class that Tripod serves. *ret_class: its IngressClass, or NULL. */
-bool ingress_is_served(struct reconcile *rc, const struct value *ingress,
-		       const struct value **ret_class);
+/* Whether the Ingress is of a class that Tripod serves. */
+bool ingress_is_served(struct reconcile *rc, const struct value *ingress);
 
 #endif

@@ -168,11 +168,10 @@ static void plan_slice(struct reconcile *rc, const struct cache_row *service,
 static bool has_ingress(struct reconcile *rc)
 {
 	struct cache_cursor at;
-	const struct value *class;
 
 	for (const struct cache_row *r = cache_first(reconcile_kind(rc, KIND_INGRESS), &at);
 	     r != NULL; r = cache_next(&at))
-		if (ingress_is_served(rc, cache_read(rc->arena, r), &class))
+		if (ingress_is_served(rc, cache_read(rc->arena, r)))
 			return true;
 	return false;
 }

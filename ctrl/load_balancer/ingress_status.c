@@ -62,44 +62,26 @@ static struct value wanted_addresses(struct reconcile *rc)
 	return list;
 }
 
-/* Returns why its class's default for redirects has no effect, or NULL. */
-static const char *check_class_redirect(struct reconcile *rc, const struct value *class)
-{
-	const struct value *text = metadata_annotation(class, INGRESS_SSL_REDIRECT);
-	bool redirects;
-
-	if (text == NULL || ingress_option_boolean(value_cstr(rc->arena, text), &redirects) == NULL)
-		return NULL;
-	return INGRESS_SSL_REDIRECT " of the IngressClass: must be \"true\" or \"false\"";
-}
-
 /* Annotations that were reported. */
 struct ingress_memory {
 	uint64_t problems; /* Hash; 0: none. */
 };
 
 static void report_annotations(struct reconcile *rc, const struct cache_row *row,
-			       const struct value *ingress, const struct value *class)
+			       const struct value *ingress)
 {
 	struct ingress_memory *memory = reconcile_memory(rc, struct ingress_memory);
-	const char *of_class = check_class_redirect(rc, class);
-	struct value problems = value_list();
 	struct ingress_options options;
 	uint64_t hash = 0;
 
 	ingress_options_read(rc->arena, ingress, &options);
 	for (size_t i = 0; i < options.problem_count; i++)
-		value_append(rc->arena, &problems, value_str(options.problems[i]));
-	if (of_class != NULL && options.inherits_redirect &&
-	    value_count(value_path(ingress, "spec.tls")) > 0)
-		value_append(rc->arena, &problems, value_str(of_class));
-	VALUE_FOR(text, &problems)
-		hash = (hash * 31 + hash_bytes(value_bytes(text))) | 1;
+		hash = (hash * 31 + hash_bytes(BYTES_STR(options.problems[i]))) | 1;
 	if (hash == memory->problems)
 		return;
-	VALUE_FOR(text, &problems)
+	for (size_t i = 0; i < options.problem_count; i++)
 		plan_event(rc->plan, owner_refs_about(rc->arena, row, KIND_INGRESS), EVENT_WARNING,
-			   "AnnotationIgnored", value_cstr(rc->arena, text));
+			   "AnnotationIgnored", options.problems[i]);
 	memory->problems = hash;
 }
 
@@ -109,14 +91,13 @@ static struct err *ingress_status_reconcile(struct reconcile *rc)
 	const struct value *ingress =
 		row == NULL || row->deleting ? NULL : cache_read(rc->arena, row);
 	const struct value *stored = value_path(ingress, "status.loadBalancer.ingress");
-	const struct value *class;
 	struct value wanted, patch = value_object();
 
 	if (ingress == NULL)
 		reconcile_forget(rc);
-	if (ingress == NULL || !ingress_is_served(rc, ingress, &class))
+	if (ingress == NULL || !ingress_is_served(rc, ingress))
 		return NULL;
-	report_annotations(rc, row, ingress, class);
+	report_annotations(rc, row, ingress);
 	wanted = wanted_addresses(rc);
 	if (value_count(stored) == 0 ? value_count(&wanted) == 0
 				     : value_equal(rc->arena, stored, &wanted))

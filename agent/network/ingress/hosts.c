@@ -538,7 +538,7 @@ static void find_tls(struct merger *m, const struct ingress_row *row)
 bool ingress_hosts_redirect(const struct ingress_hosts *h, const struct ingress_host *host,
 			    const struct ingress_row *row)
 {
-	return row->redirects && (host->has_tls || has_tls(h, row->ns, host->name));
+	return !row->options.keeps_http && (host->has_tls || has_tls(h, row->ns, host->name));
 }
 
 /* ---- order ---- */

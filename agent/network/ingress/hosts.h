@@ -11,7 +11,7 @@ struct ingress_host {
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
 	/* The Ingress whose default backend applies; NULL = none. */
 	const struct ingress_row *fallback;
-	bool has_tls;           /* The owner, or a namespace that counts as it, has `tls` for it. */
+	bool has_tls;           /* Its owner, one that counts as it, or kube-system has TLS for it. */
 	size_t patterns;        /* Its rules that need regular expressions. */
 	size_t number;          /* In the order of age. */
 	unsigned guests;        /* Other namespaces with rules for it. */

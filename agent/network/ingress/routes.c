@@ -709,6 +709,8 @@ void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 
 	*ret = (struct ingress_routes){ .has_ingresses = count > 0 };
 	ingress_hosts_make(rows, count, problems, &m.hosts);
+	if (secrets != NULL)
+		ingress_routes_choose_certificates(rows, count, &m.hosts, secrets, problems, ret);
 	for (size_t i = 0; i < count; i++)
 		add_row(&m, rows[i]);
 	add_hosts(&m);
@@ -732,8 +734,6 @@ void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 		ingress_routes_add_file(a, ret,
 					(struct ingress_file){ file_names[i], buf_bytes(&m.maps[i]),
 							       get_kind((enum file)i) });
-	if (secrets != NULL)
-		ingress_routes_choose_certificates(rows, count, &m.hosts, secrets, problems, ret);
 	for (int i = 0; i < FILE_MAPS; i++) {
 		buf_deinit(&m.maps[i]);
 		map_deinit(&m.keys[i]);

@@ -328,6 +328,27 @@ static void add_other_hosts(struct certificates *c)
 	}
 }
 
+/* Whether the host has a certificate under this name, from a namespace that may decide on its redirect. */
+static bool has_trusted_certificate(struct certificates *c, const struct ingress_host *host,
+				    const char *name)
+{
+	const struct ingress_row *row = name == NULL ? NULL : map_get(&c->rows, BYTES_STR(name));
+
+	return row != NULL &&
+	       (ingress_host_trusts(host, row->ns) || strcmp(row->ns, SHARED_NAMESPACE) == 0);
+}
+
+/* As in ingress-nginx, the default certificate causes no redirect. ACME has its own. */
+static void mark_hosts_with_tls(struct certificates *c)
+{
+	for (size_t i = 0; i < c->served->count; i++) {
+		struct ingress_host *host = c->served->items[i];
+
+		host->has_tls |= has_trusted_certificate(c, host, host->name) ||
+				 has_trusted_certificate(c, host, wildcard_of(c, host->name));
+	}
+}
+
 void ingress_routes_choose_certificates(const struct ingress_row *const *rows, size_t count,
 					const struct ingress_hosts *hosts,
 					const struct ingress_secrets *secrets,
@@ -355,6 +376,7 @@ void ingress_routes_choose_certificates(const struct ingress_row *const *rows, s
 		for (size_t j = 0; j < rows[i]->host_count && !rows[i]->closed; j++)
 			add_until_issued(&c, rows[i], rows[i]->hosts[j]);
 	add_other_hosts(&c);
+	mark_hosts_with_tls(&c);
 	routes->certificates = c.list;
 	routes->default_certificate = c.fallback;
 	ingress_routes_add_list(c.a, routes, INGRESS_CERTIFICATE_LIST, &c.list, c.fallback);

@@ -6,6 +6,7 @@
 #include "agent/network/ingress/hosts.h"
 #include "agent/network/ingress/routes.h"
 
+/* Also sets has_tls of the hosts that get a certificate. */
 void ingress_routes_choose_certificates(const struct ingress_row *const *rows, size_t count,
 					const struct ingress_hosts *hosts,
 					const struct ingress_secrets *secrets,

@@ -23,7 +23,6 @@
 struct ingress_class {
 	bool ours, seen;
 	bool ignores_https_ports;
-	bool redirects;   /* To HTTPS, by default. */
 	char *namespaces; /* Owned; see ingress_namespaces_read. */
 	uint32_t name_len;
 	char name[];
@@ -240,10 +239,6 @@ void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_
 				     .ours = ingress_class_is_ours(name, ingress_class),
 				     .seen = true,
 				     .name_len = (uint32_t)name.len };
-	if (ingress_option_boolean(
-		    value_cstr(&a, metadata_annotation(ingress_class, INGRESS_SSL_REDIRECT)),
-		    &c->redirects) != NULL)
-		c->redirects = true;
 	c->ignores_https_ports =
 		value_is(metadata_annotation(ingress_class, DETECT_HTTPS), "false");
 	memcpy(c->name, name.data, name.len);
@@ -327,9 +322,6 @@ static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
 	const struct ingress_class *ingress_class = map_get(&r->classes, row->ingress_class);
 
 	complete_options(row);
-	row->redirects = row->options.inherits_redirect
-				 ? ingress_class == NULL || ingress_class->redirects
-				 : row->options.wants_redirect;
 	row->ignores_https_ports = ingress_class != NULL && ingress_class->ignores_https_ports;
 	row->class_namespaces = ingress_class == NULL ? NULL : ingress_class->namespaces;
 	return is_ours(r, row);

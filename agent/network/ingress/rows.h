@@ -59,7 +59,6 @@ struct ingress_row {
 	const char *namespaces, *class_namespaces;
 	const char *created;        /* As text, which sorts chronologically. */
 	struct bytes ingress_class; /* "": no class. */
-	bool redirects;             /* To HTTPS, on hosts with TLS. Set by ingress_rows_served. */
 	bool ignores_https_ports;   /* By its class. Set by ingress_rows_served. */
 	bool has_default;
 	struct ingress_backend fallback; /* spec.defaultBackend */

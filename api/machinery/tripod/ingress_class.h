@@ -21,8 +21,6 @@
 #define INGRESS_SERVICE_LABEL     "tripod.io/ingress-address"
 /* Annotation of the oldest Ingress of a host, or of its class: the other namespaces that may use the host. */
 #define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
-/* Annotation of a class: "false" makes that the default for ssl-redirect of its Ingresses. */
-#define INGRESS_SSL_REDIRECT "tripod.io/ssl-redirect"
 
 /* The class in the spec of an Ingress, or in the deprecated annotation; borrowed. Empty: no class,
  * so no controller serves it. */

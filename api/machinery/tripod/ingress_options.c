@@ -146,7 +146,8 @@ static const char *read_ssl_redirect(struct ingress_reader *r, const char *text,
 {
 	bool has_tls = value_count(value_path(r->ingress, "spec.tls")) > 0;
 
-	r->o->wants_redirect |= is_true(text);
+	if (strcmp(argument, "force") != 0)
+		r->o->keeps_http = check_boolean(text) == NULL && !is_true(text);
 	if (is_true(text) && (has_tls || strcmp(argument, "force") == 0))
 		ingress_option_add(r, "ssl", "1");
 	return check_boolean(text);
@@ -782,6 +783,5 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 	if (ret->canary && ret->middlewares != NULL)
 		add_problem(&r, INGRESS_ANNOTATIONS "canary",
 			    "its requests get only the Middlewares of the main Ingress");
-	ret->inherits_redirect = check_boolean(ingress_option_other(&r, "ssl-redirect")) != NULL;
 	check_paths(&r);
 }

@@ -66,8 +66,7 @@ struct ingress_options {
 	bool regex;       /* use-regex */
 	bool guarded;     /* Not every client is served. */
 	bool counts_clients;     /* It limits their rates or connections. */
-	bool inherits_redirect;  /* It leaves the redirect to HTTPS to its class. */
-	bool wants_redirect;     /* It asks for that redirect. */
+	bool keeps_http;         /* It declines the redirect to HTTPS on hosts with TLS. */
 	const char *middlewares; /* Traefik's router.middlewares; NULL = none apply. */
 	bool has_own_guard;      /* It is guarded also without its Middlewares. */
 	bool ignores_guards;     /* Those of other controllers do not close it. */

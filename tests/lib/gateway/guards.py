@@ -305,12 +305,6 @@ def check_annotations():
     becomes("redirect.is_the_default", 308, NODE, "secure")
     expect("redirect.can_be_declined", ask(NODE, "both"), 200)
     expect("redirect.needs_tls", ask(NODE, "b"), 200)
-    apply(make("networking.k8s.io/v1", "IngressClass", "tripod", {"tripod.io/ssl-redirect": "false"},
-               spec={"controller": "tripod.io/ingress"}))
-    becomes("redirect.is_declined_by_the_class", 200, NODE, "secure")
-    kubectl("annotate", "--overwrite", "ingressclass", "tripod", "tripod.io/ssl-redirect=always")
-    has_event("redirect.invalid_default", "secure", "of the IngressClass: must be")
-    becomes("redirect.returns", 308, NODE, "secure")
 
 
 def one_path(name, host, annotations, path="/", kind="ImplementationSpecific", service="echo"):

@@ -371,30 +371,23 @@ TEST(ingress_hosts, those_with_tls_are_redirected)
 	/* The second Ingress has `tls` with these hosts. */
 	static const struct {
 		struct object objects[2];
-		const char *tls_hosts, *of_class, *want;
+		const char *tls_hosts, *want;
 	} rows[] = {
-		{ { { "a", "h", "/", "" }, { "a", "i", "/", "" } }, "", "", "i/ " },
-		{ { { "a", "h", "/", "" }, { "a", "i", "/", "" } }, "'other'", "", "" },
-		{ { { "a", "h", "/", "" }, { "a", "h", "/b", "" } }, "'h'", "", "h/b/ h/ " },
-		{ { { "a", "h.x", "/", "" }, { "a", "i.y", "/", "" } }, "'*.x'", "", "h.x/ " },
-		{ { { "b", "h.x", "/", "" }, { "a", "i.y", "/", "" } }, "'*.x'", "", "" },
-		{ { { "a", "h", "/", "" }, { "guest", "h", "/b", "" } }, "'h'", "", "h/b/ " },
-		{ { { "a", "h", "/", ONLY("b") }, { "b", "h", "/b", "" } }, "'h'", "", "h/b/ h/ " },
+		{ { { "a", "h", "/", "" }, { "a", "i", "/", "" } }, "", "i/ " },
+		{ { { "a", "h", "/", "" }, { "a", "i", "/", "" } }, "'other'", "" },
+		{ { { "a", "h", "/", "" }, { "a", "h", "/b", "" } }, "'h'", "h/b/ h/ " },
+		{ { { "a", "h.x", "/", "" }, { "a", "i.y", "/", "" } }, "'*.x'", "h.x/ " },
+		{ { { "b", "h.x", "/", "" }, { "a", "i.y", "/", "" } }, "'*.x'", "" },
+		{ { { "a", "h", "/", "" }, { "guest", "h", "/b", "" } }, "'h'", "h/b/ " },
+		{ { { "a", "h", "/", ONLY("b") }, { "b", "h", "/b", "" } }, "'h'", "h/b/ h/ " },
 		{ { { "a", "h", "/", "" }, { "a", "i", "/", NGINX("server-alias", "k") } },
 		  "'i'",
-		  "",
 		  "i/ k/ " },
 		{ { { "a", "h", "/", REDIRECT("false") }, { "a", "h", "/b", "" } },
 		  "",
-		  "",
 		  "h/b/ " },
-		{ { { "a", "h", "/", REDIRECT("true") }, { "a", "h", "/b", "" } },
-		  "",
-		  "false",
-		  "h/ " },
 		{ { { "a", "h", "/", REDIRECT("no") }, { "a", "h", "/b", "" } },
 		  "",
-		  "no",
 		  "h/b/ h/ " },
 	};
 
@@ -402,21 +395,12 @@ TEST(ingress_hosts, those_with_tls_are_redirected)
 		scoped_arena a = { 0 };
 		struct ingress_rows all = { 0 };
 		struct value second = make_object(&a, &rows[i].objects[1], 2);
-		const struct value ingress_class = proxy_world_json(
-			&a,
-			arena_printf(
-				&a,
-				"{'metadata':{'name':'tripod','annotations':{'" INGRESS_SSL_REDIRECT
-				"':'%s'}},"
-				"'spec':{'controller':'" INGRESS_CONTROLLER "'}}",
-				rows[i].of_class));
 
 		value_set(&a, value_get(&second, "spec"), "tls",
 			  proxy_world_json(
 				  &a, arena_printf(&a, "[{'hosts':[%s]}]", rows[i].tls_hosts)));
 		put_object(&all, &a, &rows[i].objects[0], 1);
 		ingress_rows_put(&all, &second);
-		ingress_rows_put_class(&all, &ingress_class);
 		CHECK_STR(list_redirects(&all, &a), rows[i].want);
 		ingress_rows_deinit(&all);
 	}
