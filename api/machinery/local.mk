@@ -231,6 +231,10 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/gateway_table.h \
 	api/machinery/tripod/helm_chart.c \
 	api/machinery/tripod/helm_chart.h \
+	api/machinery/tripod/hosts/host_dates.c \
+	api/machinery/tripod/hosts/host_dates.h \
+	api/machinery/tripod/hosts/host_ledger.c \
+	api/machinery/tripod/hosts/host_ledger.h \
 	api/machinery/tripod/hosts/host_owners.c \
 	api/machinery/tripod/hosts/host_owners.h \
 	api/machinery/tripod/hosts/ingress_outline.c \

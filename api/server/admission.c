@@ -15,6 +15,7 @@
 #include "api/server/admission/gateway_definitions.h"
 #include "api/server/admission/gateway_table.h"
 #include "api/server/admission/helm_charts.h"
+#include "api/server/admission/host_ownership.h"
 #include "api/server/admission/optional.h"
 #include "api/server/admission_settings.h"
 #include "api/server/login/attempt.h"

@@ -33,6 +33,7 @@ api_server_librest_a_SOURCES = \
 	api/server/admission/helm_charts.c \
 	api/server/admission/helm_charts.h \
 	api/server/admission/host_ownership.c \
+	api/server/admission/host_ownership.h \
 	api/server/admission/image_policy.c \
 	api/server/admission/namespace_provision.c \
 	api/server/admission/node_selector.c \

@@ -2,12 +2,13 @@
 /*
  * step: finds the hosts of Ingresses, and whether they have another source of a certificate.
  *
- * As for the proxy, a host belongs to the namespace of its oldest Ingress. Only Ingresses of that
- * namespace count, so another team can turn off neither certificate nor redirect.
+ * As for the proxy, a host belongs to the namespace with the earliest date (host_dates.h). Only Ingresses of
+ * that namespace count, so another team can turn off neither certificate nor redirect.
  *
  * An Ingress is not read if it is set aside, or beyond the budget of its namespace. The hosts that the
  * table has for that namespace then stay as they are. [fields: unchecked]
  */
+#include "api/machinery/tripod/hosts/host_dates.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "base/array.h"
@@ -26,6 +27,7 @@ struct budget {
 struct host {
 	const char *name;
 	const struct event_about *owner;
+	int64_t since_s;
 	bool opts_out;
 	bool keeps_http;
 };
@@ -45,6 +47,7 @@ struct survey {
 struct reading {
 	struct arena *a;
 	const struct event_about *about;
+	struct host_dates dates;
 	bool opts_out;
 	bool keeps_http;
 };
@@ -179,6 +182,7 @@ static void claim_host(const struct survey *s, const struct host *h)
 
 static void add_host(struct survey *s, const struct reading *in, const char *name)
 {
+	const struct host_user user = { in->about->ns, host_dates_get(&in->dates, name) };
 	struct host *h = map_get(&s->by_name, BYTES_STR(name));
 	struct arena *a = s->r->a;
 
@@ -186,13 +190,17 @@ static void add_host(struct survey *s, const struct reading *in, const char *nam
 		return;
 	if (h == NULL) {
 		h = ARENA_NEW(a, struct host);
-		*h = (struct host){ .name = arena_strdup(a, name), .owner = in->about };
+		*h = (struct host){ arena_strdup(a, name), in->about, user.since_s };
 		map_set(&s->by_name, BYTES_STR(h->name), h);
 		ARENA_GROW_BY_COUNT(a, s->hosts, s->host_count);
 		s->hosts[s->host_count++] = h;
 	}
-	if (strcmp(h->owner->ns, in->about->ns) != 0)
-		return;
+	if (strcmp(h->owner->ns, user.ns) != 0) {
+		if (host_user_compare((struct host_user){ h->owner->ns, h->since_s }, user) < 0)
+			return;
+		*h = (struct host){ h->name, in->about, user.since_s };
+	}
+	h->since_s = min(h->since_s, user.since_s);
 	h->keeps_http |= in->keeps_http;
 	h->opts_out |= in->opts_out;
 }
@@ -208,7 +216,7 @@ static bool is_served(const struct survey *s, struct arena *a, const struct valu
 
 static void skip_ingress(struct survey *s, struct budget *b, const struct cache_row *row)
 {
-	struct reading in = { 0 };
+	struct reading in = { .dates.created_s = row->created_s };
 
 	if (b->has_skipped)
 		return;
@@ -244,6 +252,7 @@ static void read_hosts(struct survey *s, struct reading *in, const struct value 
 {
 	const char *for_all = NULL;
 
+	in->dates = host_dates_read(in->a, ingress);
 	in->keeps_http = is_false(ingress, INGRESS_ANNOTATIONS "ssl-redirect");
 	VALUE_FOR(tls, value_path(ingress, "spec.tls")) {
 		const char *secret = read_tls(s, in, tls);

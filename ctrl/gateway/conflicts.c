@@ -14,6 +14,7 @@
 struct host_owner {
 	const struct cache_row *row;
 	struct ingress_claim claim;
+	bool lists_namespaces; /* Itself, and not by its class. */
 };
 
 /* The oldest Ingresses whose default backend could serve unknown hosts. */
@@ -31,16 +32,26 @@ static const struct host_owner *find_wildcard(struct gateway_run *r, const char 
 	return wildcard == NULL ? NULL : map_get(&r->ingress_hosts, BYTES_STR(wildcard));
 }
 
+/* The order of agent/network/ingress/hosts.c, if x is the newer Ingress. */
+static bool speaks_before(const struct host_owner *x, const struct host_owner *y)
+{
+	return (host_user_compare(x->claim.owner, y->claim.owner)
+			?: y->lists_namespaces - x->lists_namespaces) < 0;
+}
+
 static void add_ingress_host(struct gateway_run *r, const char *host, const struct host_owner *from)
 {
 	const struct host_owner *above = find_wildcard(r, host);
-	struct host_owner *owner;
+	struct host_owner *owner = map_get(&r->ingress_hosts, BYTES_STR(host));
 	scoped_arena a = { 0 };
 
-	if (map_get(&r->ingress_hosts, BYTES_STR(host)) != NULL ||
-	    (above != NULL && shared_host_excludes(&above->claim, from->row->ns)))
+	if (above != NULL && shared_host_excludes(&above->claim, from->row->ns) &&
+	    host_user_compare(above->claim.owner, from->claim.owner) < 0)
 		return;
-	owner = ARENA_NEW(r->a, struct host_owner);
+	if (owner != NULL && !speaks_before(from, owner))
+		return;
+	if (owner == NULL)
+		owner = ARENA_NEW(r->a, struct host_owner);
 	*owner = *from;
 	owner->claim.name = arena_strdup(r->a, host);
 	map_set(&r->ingress_hosts, BYTES_STR(owner->claim.name), owner);
@@ -52,6 +63,13 @@ static void add_ingress_host(struct gateway_run *r, const char *host, const stru
 			break;
 		map_set_u64(&r->ingresses_below, key, owner);
 	}
+}
+
+static void add_dated_host(struct gateway_run *r, const char *host, struct host_owner owner,
+			   const struct host_dates *dates)
+{
+	owner.claim.owner.since_s = host_dates_get(dates, host);
+	add_ingress_host(r, host, &owner);
 }
 
 static void note_fallback(struct fallbacks *f, const struct host_owner *owner, bool has_rules)
@@ -69,23 +87,27 @@ static void read_ingress(struct gateway_run *r, const struct cache_row *row, voi
 	struct host_owner owner = { .row = row, .claim.owner = { row->ns, row->created_s } };
 	const struct value *ingress, *class, *rules;
 	struct ingress_options options;
+	struct host_dates dates;
 
 	if (!gateway_spend(r, row->object.len))
 		return;
 	ingress = cache_read_work(&a, &work);
 	if (!gateway_read_ingress(r, &a, ingress, &class, &options) || options.canary)
 		return;
-	owner.claim.namespaces =
-		ingress_namespaces_read(r->a, ingress, INGRESS_HOST_NAMESPACES)
-			?: ingress_namespaces_read(r->a, class, INGRESS_HOST_NAMESPACES);
+	owner.claim.namespaces = ingress_namespaces_read(r->a, ingress, INGRESS_HOST_NAMESPACES);
+	owner.lists_namespaces = owner.claim.namespaces != NULL;
+	if (!owner.lists_namespaces)
+		owner.claim.namespaces =
+			ingress_namespaces_read(r->a, class, INGRESS_HOST_NAMESPACES);
+	dates = host_dates_read(&a, ingress);
 	rules = value_path(ingress, "spec.rules");
 	VALUE_FOR(rule, rules) {
 		const char *host = value_get_cstr(&a, rule, "host");
 
-		add_ingress_host(r, host[0] == '\0' ? "*" : host, &owner);
+		add_dated_host(r, host[0] == '\0' ? "*" : host, owner, &dates);
 	}
 	for (size_t i = 0; i < options.alias_count; i++)
-		add_ingress_host(r, options.aliases[i], &owner);
+		add_dated_host(r, options.aliases[i], owner, &dates);
 	if (value_path(ingress, "spec.defaultBackend") != NULL)
 		note_fallback(fallbacks, &owner, value_count(rules) > 0);
 }
@@ -157,6 +179,8 @@ void gateway_read_ingresses(struct gateway_run *r)
 		return;
 	count = gateway_list(r, &kind, 1, &rows);
 	gateway_visit(r, rows, count, read_ingress, &fallbacks);
+	if (map_get(&r->ingress_hosts, BYTES_STR("*")) != NULL)
+		return;
 	if (fallbacks.without_rules.row != NULL)
 		add_ingress_host(r, "*", &fallbacks.without_rules);
 	else if (fallbacks.with_rules.row != NULL)

@@ -5,7 +5,6 @@
  */
 #include "agent/network/ingress/gateway_routes_impl.h"
 #include "agent/network/ingress/hosts.h"
-#include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/hosts/shared_hosts.h"
 
 /* Returns the port of Ingress that fits the listeners; 0 = none. The CAs of clients would apply to all hosts. */
@@ -85,11 +84,8 @@ static struct gateway_claim describe_gateway_host(struct arena *a, const struct 
 
 static struct ingress_claim describe_ingress_host(const struct ingress_host *host)
 {
-	struct timestamp created = { 0 };
-
-	err_free(timestamp_parse(BYTES_STR(host->owner->created), false, &created));
 	return (struct ingress_claim){ .name = host->name,
-				       .owner = { host->owner->ns, created.seconds },
+				       .owner = { host->owner->ns, host->since_s },
 				       .namespaces = ingress_row_namespaces(host->owner) };
 }
 

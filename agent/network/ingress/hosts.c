@@ -2,7 +2,7 @@
 /*
  * step: Ingresses -> hosts and their owners -> rules -> without those that lose -> in order.
  *
- * A host belongs to the namespace of its oldest Ingress. Other namespaces are guests there: they may
+ * A host belongs to the namespace with the earliest date (host_dates.h). Others are guests there: they may
  * add paths beside those of older namespaces, also where only a rule for "/" applied so far, since that
  * is how teams share a host. They take no other requests, and decide nothing for the whole host. The
  * owner can name namespaces that count as its own, which excludes all others.
@@ -78,7 +78,7 @@ static void report_owner(struct merger *m, const struct ingress_row *row,
 			 const struct ingress_host *host, const char *what)
 {
 	ingress_problems_add(m->problems, row, CONFLICT,
-			     "%s: the host %s belongs to the older Ingress %s, whose "
+			     "%s: the host %s belongs to the Ingress %s, whose "
 			     "annotation " INGRESS_HOST_NAMESPACES " does not name this namespace",
 			     what, host->name, (const char *)host->owner->key.data);
 }
@@ -88,14 +88,15 @@ static struct ingress_host *add_host(struct merger *m, const struct ingress_row 
 {
 	struct ingress_host *host = ARENA_NEW(m->a, struct ingress_host);
 
-	*host = (struct ingress_host){ .name = name, .owner = row, .number = m->hosts->count };
+	*host = (struct ingress_host){ .name = name, .owner = row, .since_s = host_dates_get(&row->dates, name), .number = m->hosts->count };
 	map_set(&m->hosts->by_name, BYTES_STR(name), host);
 	m->hosts->items[m->hosts->count++] = host;
 	return host;
 }
 
+/* `speaker`: the Ingress that gives consent, if the host is new. */
 static void claim_host(struct merger *m, const struct ingress_row *row, const char *name,
-		       bool alias)
+		       bool alias, const struct ingress_row *speaker)
 {
 	struct ingress_host *host = ingress_hosts_find(m->hosts, name);
 
@@ -106,7 +107,7 @@ static void claim_host(struct merger *m, const struct ingress_row *row, const ch
 		return;
 	}
 	if (host == NULL || strcmp(host->name, name) != 0)
-		host = add_host(m, row, name);
+		host = add_host(m, strcmp(speaker->ns, row->ns) == 0 ? speaker : row, name);
 	if (ingress_host_trusts(host, row->ns)) {
 		if (host->clients == NULL && row->clients != NULL)
 			host->clients = row;
@@ -116,6 +117,65 @@ static void claim_host(struct merger *m, const struct ingress_row *row, const ch
 	}
 	if (row->has_default && host->fallback == NULL)
 		host->fallback = row;
+}
+
+static int compare_claims(const struct ingress_use *a, const struct ingress_use *b)
+{
+	return host_user_compare((struct host_user){ a->row->ns, a->since_s },
+				 (struct host_user){ b->row->ns, b->since_s });
+}
+
+static int by_claim(const void *x, const void *y)
+{
+	const struct ingress_use *a = x, *b = y;
+
+	return compare_claims(a, b) ?: (a->place > b->place) - (a->place < b->place);
+}
+
+void ingress_uses_sort(struct ingress_use *uses, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		uses[i].place = i;
+	if (count > 0)
+		qsort(uses, count, sizeof(*uses), by_claim);
+}
+
+/* Canaries have no hosts and rules of their own. */
+static size_t list_hosts(const struct ingress_row *row, struct ingress_use *ret)
+{
+	const size_t count = row->options.canary ? 0 : row->host_count + row->options.alias_count;
+
+	for (size_t i = 0; i < count; i++) {
+		const bool is_alias = i >= row->host_count;
+		const char *name =
+			is_alias ? row->options.aliases[i - row->host_count] : row->hosts[i];
+
+		ret[i] = (struct ingress_use){ row, name, host_dates_get(&row->dates, name),
+					       .is_alias = is_alias };
+	}
+	return count;
+}
+
+/* Of the owner's Ingresses, the oldest one that lists namespaces speaks for it. So the list outlasts a
+ * replacement of its Ingress. */
+static void claim_hosts(struct merger *m, struct ingress_use *uses, size_t count)
+{
+	struct map speakers = { 0 };
+
+	ingress_uses_sort(uses, count);
+	for (struct ingress_use *use = uses; use < uses + count; use++) {
+		const struct ingress_use *speaker = map_get(&speakers, BYTES_STR(use->name));
+
+		if (speaker == NULL || (speaker->row->namespaces == NULL &&
+					use->row->namespaces != NULL && compare_claims(speaker, use) == 0))
+			map_set(&speakers, BYTES_STR(use->name), use);
+	}
+	for (const struct ingress_use *use = uses; use < uses + count; use++) {
+		const struct ingress_use *speaker = map_get(&speakers, BYTES_STR(use->name));
+
+		claim_host(m, use->row, use->name, use->is_alias, speaker->row);
+	}
+	map_deinit(&speakers);
 }
 
 /* The host that a row may have rules for; NULL = it has been refused. */
@@ -305,16 +365,30 @@ static void add_rule(struct merger *m, const struct ingress_rule *from, struct i
 		map_set(&m->texts, key, r);
 }
 
-static void add_rules(struct merger *m, const struct ingress_row *row, bool has_canaries)
+static size_t list_paths(const struct ingress_row *row, struct ingress_use *ret)
 {
-	for (size_t i = 0; i < row->path_count; i++) {
+	size_t count = 0;
+
+	for (size_t i = 0; i < row->path_count && !row->options.canary; i++) {
+		for (size_t j = 0; j <= row->options.alias_count; j++) {
+			const char *name = j == 0 ? row->paths[i].host : row->options.aliases[j - 1];
+
+			ret[count++] = (struct ingress_use){ row, name, host_dates_get(&row->dates, name),
+							     .number = i, .is_alias = j > 0 };
+		}
+	}
+	return count;
+}
+
+/* Of equal rules, that with the best claim to its host applies. */
+static void add_rules(struct merger *m, struct ingress_use *uses, size_t count, bool has_canaries)
+{
+	ingress_uses_sort(uses, count);
+	for (const struct ingress_use *use = uses; use < uses + count; use++) {
 		struct ingress_rule r;
 
-		if (!read_path(m->a, row, i, &r))
-			continue;
-		add_rule(m, &r, get_host(m, row, row->paths[i].host, false), has_canaries);
-		for (size_t j = 0; j < row->options.alias_count; j++)
-			add_rule(m, &r, get_host(m, row, row->options.aliases[j], true),
+		if (read_path(m->a, use->row, use->number, &r))
+			add_rule(m, &r, get_host(m, use->row, use->name, use->is_alias),
 				 has_canaries);
 	}
 }
@@ -574,7 +648,8 @@ void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 			struct ingress_problems *problems, struct ingress_hosts *ret)
 {
 	struct merger m = { .a = problems->a, .hosts = ret, .problems = problems };
-	size_t names = 1, rules = 1;
+	size_t names = 1, rules = 1, host_count = 0, path_count = 0;
+	scoped_free struct ingress_use *uses = NULL;
 	bool has_canaries = false;
 
 	for (size_t i = 0; i < count; i++) {
@@ -585,17 +660,13 @@ void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 	*ret = (struct ingress_hosts){ .items = arena_alloc(m.a,
 							    names * sizeof(struct ingress_host *)),
 				       .rules = arena_alloc(m.a, rules * sizeof(*ret->rules)) };
-	/* Canaries have no hosts and rules of their own. */
-	for (size_t i = 0; i < count; i++) {
-		for (size_t j = 0; j < rows[i]->host_count && !rows[i]->options.canary; j++)
-			claim_host(&m, rows[i], rows[i]->hosts[j], false);
-		for (size_t j = 0; j < rows[i]->options.alias_count && !rows[i]->options.canary;
-		     j++)
-			claim_host(&m, rows[i], rows[i]->options.aliases[j], true);
-	}
+	uses = mem_alloc(max(names, rules) * sizeof(*uses));
 	for (size_t i = 0; i < count; i++)
-		if (!rows[i]->options.canary)
-			add_rules(&m, rows[i], has_canaries);
+		host_count += list_hosts(rows[i], uses + host_count);
+	claim_hosts(&m, uses, host_count);
+	for (size_t i = 0; i < count; i++)
+		path_count += list_paths(rows[i], uses + path_count);
+	add_rules(&m, uses, path_count, has_canaries);
 	for (size_t i = 0; i < count; i++)
 		if (rows[i]->options.canary && !rows[i]->closed)
 			add_canaries(&m, rows[i]);

@@ -7,7 +7,8 @@
 
 struct ingress_host {
 	const char *name;                  /* "a.example", "*.b.example"; "*" = any other. */
-	const struct ingress_row *owner;   /* Its oldest Ingress. */
+	const struct ingress_row *owner;   /* The Ingress that decides who shares it. */
+	int64_t since_s; /* The date of the owner. */
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
 	/* The Ingress whose default backend applies; NULL = none. */
 	const struct ingress_row *fallback;
@@ -58,6 +59,18 @@ struct ingress_hosts {
 void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 			struct ingress_problems *problems, struct ingress_hosts *ret);
 void ingress_hosts_deinit(struct ingress_hosts *h);
+
+/* A use of a name by an Ingress. */
+struct ingress_use {
+	const struct ingress_row *row;
+	const char *name;
+	int64_t since_s;
+	size_t number; /* Of the path or the item of `tls` in the row. */
+	bool is_alias;
+	size_t place; /* Set by ingress_uses_sort. */
+};
+/* The best claim first. Equal ones keep their order. */
+void ingress_uses_sort(struct ingress_use *uses, size_t count);
 
 bool ingress_host_is_valid(const char *name);
 /* The host that serves a name: its own, or its wildcard. NULL: neither exists. */

@@ -4,6 +4,7 @@
 
 #include "agent/network/ingress/acme.h"
 #include "agent/network/ingress/digests.h"
+#include "base/array.h"
 
 /* The certificates of administrators serve the hosts of all namespaces. */
 #define SHARED_NAMESPACE "kube-system"
@@ -162,33 +163,55 @@ static const struct ingress_row *find_rival(struct certificates *c, const struct
 }
 
 static void add_certificate(struct certificates *c, const struct ingress_row *row,
-			    const struct ingress_tls *tls)
+			    const char *secret, const char *name)
 {
-	struct ingress_file *file = get_file(c, "", &c->secrets->pems, tls->secret);
+	const struct ingress_file *file = get_file(c, "", &c->secrets->pems, secret);
+	const struct ingress_file *used = map_get(&c->hosts, BYTES_STR(name));
+	const struct ingress_row *rival = find_rival(c, row, name);
+	struct ingress_file *chosen;
 
-	for (size_t i = 0; i < tls->host_count && file != NULL; i++) {
-		const char *name = tls->hosts[i];
-		const struct ingress_row *rival = find_rival(c, row, name);
-		const struct ingress_file *used = map_get(&c->hosts, BYTES_STR(name));
-		struct ingress_file *chosen;
+	if (file == NULL)
+		return;
+	if (rival != NULL && rival != row &&
+	    (used == NULL || !bytes_eq(used->content, file->content)))
+		ingress_problems_add(c->problems, row, "RuleConflict",
+				     "the certificate for %s is ignored: the older Ingress %s decides",
+				     name, (const char *)rival->key.data);
+	if (rival != NULL || !ingress_host_is_valid(name) || is_worse_than_issued(c, secret, name))
+		return;
+	chosen = choose_file(c, row, secret, name);
+	map_set(&c->hosts, BYTES_STR(name), chosen);
+	map_set(&c->rows, BYTES_STR(name), (void *)row);
+	if (strcmp(name, "*") == 0)
+		c->fallback = chosen->name;
+	else
+		add_line(c, chosen->name, name);
+}
 
-		if (rival != NULL && rival != row &&
-		    (used == NULL || !bytes_eq(used->content, file->content)))
-			ingress_problems_add(
-				c->problems, row, "RuleConflict",
-				"the certificate for %s is ignored: the older Ingress %s decides",
-				name, (const char *)rival->key.data);
-		if (rival != NULL || !ingress_host_is_valid(name) ||
-		    is_worse_than_issued(c, tls->secret, name))
-			continue;
-		chosen = choose_file(c, row, tls->secret, name);
-		map_set(&c->hosts, BYTES_STR(name), chosen);
-		map_set(&c->rows, BYTES_STR(name), (void *)row);
-		if (strcmp(name, "*") == 0)
-			c->fallback = chosen->name;
-		else
-			add_line(c, chosen->name, name);
+/* Of the Ingresses that list a name in `tls`, that with the best claim gives its certificate. */
+static void add_listed(struct certificates *c, const struct ingress_row *const *rows, size_t count)
+{
+	scoped_free struct ingress_use *uses = NULL;
+	size_t use_count = 0, cap = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct ingress_row *row = rows[i];
+
+		for (size_t j = 0; j < row->tls_count && !row->closed; j++) {
+			for (size_t k = 0; k < row->tls[j].host_count; k++) {
+				const char *name = row->tls[j].hosts[k];
+
+				ARRAY_GROW(uses, use_count, cap);
+				uses[use_count++] = (struct ingress_use){
+					row, name, host_dates_get_certificate(&row->dates, name),
+					j
+				};
+			}
+		}
 	}
+	ingress_uses_sort(uses, use_count);
+	for (size_t i = 0; i < use_count; i++)
+		add_certificate(c, uses[i].row, uses[i].row->tls[uses[i].number].secret, uses[i].name);
 }
 
 /*
@@ -222,12 +245,10 @@ static void add_covered(struct certificates *c, const struct ingress_row *row, c
 	    map_get(&c->hosts, BYTES_STR(name)) != NULL)
 		return;
 	for (size_t i = 0; i < min(row->tls_count, (size_t)COVERING_MAX); i++) {
-		const struct ingress_tls tls = { .secret = row->tls[i].secret,
-						 .hosts = &name,
-						 .host_count = 1 };
+		const char *secret = row->tls[i].secret;
 
-		if (has_name(c, tls.secret, name) || has_name(c, tls.secret, wildcard)) {
-			add_certificate(c, row, &tls);
+		if (has_name(c, secret, name) || has_name(c, secret, wildcard)) {
+			add_certificate(c, row, secret, name);
 			return;
 		}
 	}
@@ -362,9 +383,7 @@ void ingress_routes_choose_certificates(const struct ingress_row *const *rows, s
 				  .secrets = secrets,
 				  .fallback = INGRESS_DEFAULT_CERTIFICATE };
 
-	for (size_t i = 0; i < count; i++)
-		for (size_t j = 0; j < rows[i]->tls_count && !rows[i]->closed; j++)
-			add_certificate(&c, rows[i], &rows[i]->tls[j]);
+	add_listed(&c, rows, count);
 	for (size_t i = 0; i < count; i++)
 		for (size_t j = 0; j < rows[i]->host_count && !rows[i]->closed; j++)
 			add_covered(&c, rows[i], rows[i]->hosts[j]);

@@ -140,7 +140,7 @@ static struct ingress_row *read_row(const struct value *ingress)
 	row->ns = metadata_namespace(a, ingress);
 	key = arena_printf(a, "%s/%s", row->ns, metadata_name(a, ingress));
 	row->key = BYTES_STR(key);
-	row->created = value_cstr(a, value_path(ingress, "metadata.creationTimestamp"));
+	row->dates = host_dates_read(a, ingress);
 	row->ingress_class =
 		BYTES(arena_dup(a, ingress_class.data, ingress_class.len), ingress_class.len);
 	row->uid = metadata_uid(a, ingress);
@@ -332,9 +332,10 @@ static int older_first(const void *x, const void *y)
 {
 	const struct ingress_row *a = *(const struct ingress_row *const *)x,
 				 *b = *(const struct ingress_row *const *)y;
-	int c = strcmp(a->created, b->created);
 
-	return c != 0 ? c : bytes_cmp(a->key, b->key);
+	if (a->dates.created_s != b->dates.created_s)
+		return a->dates.created_s < b->dates.created_s ? -1 : 1;
+	return bytes_cmp(a->key, b->key);
 }
 
 /* In paths, by the size of what is written for it. */

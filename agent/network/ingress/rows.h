@@ -5,6 +5,7 @@
 #ifndef AGENT_NETWORK_INGRESS_ROWS_H
 #define AGENT_NETWORK_INGRESS_ROWS_H
 
+#include "api/machinery/tripod/hosts/host_dates.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "api/machinery/value.h"
@@ -57,7 +58,7 @@ struct ingress_row {
 	const char *first_address; /* In its status; "" = none. */
 	/* Lists for ingress_namespaces_have; that of the class is set by ingress_rows_served. */
 	const char *namespaces, *class_namespaces;
-	const char *created;        /* As text, which sorts chronologically. */
+	struct host_dates dates;
 	struct bytes ingress_class; /* "": no class. */
 	bool ignores_https_ports;   /* By its class. Set by ingress_rows_served. */
 	bool has_default;

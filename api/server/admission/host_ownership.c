@@ -6,33 +6,141 @@
  * Writes at the same moment cannot see each other there. So a write that claims a name also writes the key
  * of its shard, and is stored only if the shards that it has read are no newer than the index. The loser is
  * judged again in its next round. One compare of all Ingresses would let only one write pass at a time.
+ *
+ * The value of a key is the ledger of the shard's holds.
  */
+#include "api/server/admission/host_ownership.h"
+
+#include "api/machinery/metadata.h"
+#include "api/machinery/storage_keys.h"
+#include "api/machinery/tripod/hosts/host_ledger.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/server/admission/optional.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
 
 /* Not below "/tripod/", where each change wakes the masters. */
-#define SHARD_KEY "/tripod-hosts/%u"
+#define SHARD_KEY   "/tripod-hosts/%u"
+#define WAIVERS_MAX 16 /* Each one repeats the ruling. */
 
-static void guard_shards(struct api_request *r, const struct host_ruling *ruling, int64_t judged)
+struct shards {
+	struct host_write write;
+	int64_t revisions[HOST_SHARDS]; /* 0: the key is absent. */
+};
+
+static void read_shards(struct api_request *r, const struct value *ingress, struct shards *ret)
+{
+	*ret = (struct shards){ .write = { .ingress = ingress,
+					   .old = &r->old,
+					   .now_s = loop_wall_ms(r->loop) / 1000 } };
+	for (unsigned i = 0; i < HOST_SHARDS; i++) {
+		const char *key = arena_printf(r->a, SHARD_KEY, i);
+		struct store_kv *kv = store_get_now(api_store(r->server), BYTES_STR(key), NULL);
+		struct bytes text;
+
+		if (kv == NULL)
+			continue;
+		text = store_kv_value(kv);
+		ret->write.holds[i] = BYTES(arena_text(r->a, text), text.len);
+		ret->revisions[i] = kv->mod_revision;
+		store_kv_unref(kv);
+	}
+}
+
+static void guard_shards(struct api_request *r, const struct shards *s,
+			 const struct host_ruling *ruling, int64_t judged)
 {
 	for (unsigned i = 0; i < HOST_SHARDS; i++) {
-		struct store_kv *kv;
+		const bool is_read = (ruling->read >> i & 1) != 0,
+			   is_changed = (ruling->changed >> i & 1) != 0;
 		const char *key;
 
-		if ((ruling->read >> i & 1) == 0)
+		if (!is_read && !is_changed)
 			continue;
 		key = arena_printf(r->a, SHARD_KEY, i);
-		kv = store_get_now(api_store(r->server), BYTES_STR(key), NULL);
 		/* If the index lags behind the key, this compare fails. */
 		commit_expect_revision(r->a, &r->commit, key,
-				       kv != NULL && kv->mod_revision <= judged ? kv->mod_revision
-										: 0);
-		store_kv_unref(kv);
-		if ((ruling->changed >> i & 1) != 0)
-			commit_put(r->a, &r->commit, key, BYTES_STR(""));
+				       is_read && s->revisions[i] > judged ? 0 : s->revisions[i]);
+		if (is_changed)
+			commit_put(r->a, &r->commit, key, ruling->holds[i]);
 	}
+}
+
+void host_ownership_write_dates(struct api_request *r)
+{
+	struct host_dates dates;
+	struct shards s;
+
+	if (!type_eq(r->resource_type, type_builtin(K8S_NETWORKING_V1_INGRESS)) ||
+	    auth_of(r->server) == NULL)
+		return;
+	read_shards(r, &r->object, &s);
+	dates = node_graph_date_hosts(auth_node_graph(auth_of(r->server)), r->a, &s.write);
+	host_dates_write(r->a, &dates, &r->object);
+}
+
+/* A hold ends with its namespace. And whoever could create the Ingress there may move the host elsewhere. */
+static struct err *may_waive(struct admission *ad, const char *ns, bool *ret)
+{
+	struct api_request *r = ad->r;
+	struct attributes at = r->at;
+	struct value object;
+
+	TRY(admission_lookup(ad, &object, KEYS_NAMESPACES "%s", ns));
+	at.verb = "create";
+	at.ns = ns;
+	at.name = "";
+	*ret = object.type == VALUE_NULL || metadata_is_deleting(&object) ||
+	       api_authorize(r->server, &r->user, &at, r->a, NULL) == DECISION_ALLOW;
+	return NULL;
+}
+
+static struct err *report_objection(struct admission *ad, const struct host_ruling *ruling)
+{
+	switch (ruling->objection) {
+	case HOST_NEEDS_CONSENT:
+		return admission_forbid(
+			ad,
+			"the host %s belongs to another namespace, which can share it by the "
+			"annotation " INGRESS_HOST_NAMESPACES " of its Ingress",
+			ruling->host);
+	case HOST_IS_HELD:
+		return admission_forbid(ad,
+					"the host %s belongs to another namespace until %d minutes "
+					"after its last Ingress there has gone",
+					ruling->host, HOST_HOLD_S / 60);
+	case HOST_NEEDS_NEW_DATE:
+		return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
+				  "another Ingress with the host %s has only just changed; try again",
+				  ruling->host);
+	case HOST_NO_OBJECTION:
+		break;
+	}
+	return NULL;
+}
+
+static struct err *validate_ingress(struct admission *ad, struct node_graph *graph,
+				    const struct value *ingress)
+{
+	struct api_request *r = ad->r;
+	struct host_ruling ruling;
+	struct shards s;
+	int64_t judged;
+
+	read_shards(r, ingress, &s);
+	for (int waivers = 0;; waivers++) {
+		bool is_waived = false;
+
+		ruling = node_graph_judge_hosts(graph, r->a, &s.write, &judged);
+		if (ruling.objection == HOST_IS_HELD && waivers < WAIVERS_MAX)
+			TRY(may_waive(ad, ruling.owner, &is_waived));
+		if (!is_waived)
+			break;
+		s.write.waived = arena_printf(r->a, "%s%s,", s.write.waived ?: ",", ruling.owner);
+	}
+	TRY(report_objection(ad, &ruling));
+	guard_shards(r, &s, &ruling, judged);
+	return NULL;
 }
 
 static struct err *validate_class(struct admission *ad, struct node_graph *graph)
@@ -42,44 +150,23 @@ static struct err *validate_class(struct admission *ad, struct node_graph *graph
 	if (usurper == NULL)
 		return NULL;
 	return admission_forbid(ad,
-				"its Ingress %s would take a host from a newer Ingress of another "
-				"namespace; remove the host from one of them first",
+				"its Ingress %s would take requests from another namespace; delete "
+				"that Ingress, and create it again after the class",
 				usurper);
 }
 
 struct err *host_ownership_validate(struct admission *ad)
 {
-	struct api_request *r = ad->r;
-	struct api_auth *auth = auth_of(r->server);
-	struct host_ruling ruling;
-	int64_t judged;
+	struct api_auth *auth = auth_of(ad->r->server);
+	const struct value none = value_null();
 
 	if (auth == NULL)
 		return NULL;
 	if (admission_is(ad, OPERATION_CREATE, "networking.k8s.io", "ingressclasses"))
 		return validate_class(ad, auth_node_graph(auth));
-	if (!admission_writes(ad, "networking.k8s.io", "ingresses"))
-		return NULL;
-	ruling = node_graph_judge_hosts(auth_node_graph(auth), r->a, &r->object, &r->old, &judged);
-	switch (ruling.objection) {
-	case HOST_NEEDS_CONSENT:
-		return admission_forbid(
-			ad,
-			"the host %s belongs to another namespace, which can share it by the "
-			"annotation " INGRESS_HOST_NAMESPACES " of its oldest Ingress",
-			ruling.host);
-	case HOST_NEEDS_NEW_INGRESS:
-		return admission_forbid(ad,
-					"the host %s belongs to a newer Ingress of another "
-					"namespace; create a new Ingress to share it",
-					ruling.host);
-	case HOST_NEEDS_NEXT_SECOND:
-		return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-				  "another namespace has only just claimed the host %s; try again",
-				  ruling.host);
-	case HOST_NO_OBJECTION:
-		break;
-	}
-	guard_shards(r, &ruling, judged);
+	if (admission_is(ad, OPERATION_DELETE, "networking.k8s.io", "ingresses"))
+		return validate_ingress(ad, auth_node_graph(auth), &none);
+	if (admission_writes(ad, "networking.k8s.io", "ingresses"))
+		return validate_ingress(ad, auth_node_graph(auth), &ad->r->object);
 	return NULL;
 }

@@ -27,7 +27,6 @@ struct err *toleration_restriction_mutate(struct admission *ad) MUST_CHECK;
 struct err *toleration_restriction_validate(struct admission *ad) MUST_CHECK;
 struct err *extended_tolerations_mutate(struct admission *ad) MUST_CHECK;
 struct err *owner_references_validate(struct admission *ad) MUST_CHECK;
-struct err *host_ownership_validate(struct admission *ad) MUST_CHECK;
 
 struct err *pod_node_selector_admit(struct admission *ad) MUST_CHECK;
 /* Of "a=b,c=d"; NULL has no labels. The result is in the arena. */

@@ -40,9 +40,11 @@ bool node_graph_reaches(struct node_graph *g, const char *node, enum node_object
 bool node_graph_serves(struct node_graph *g, bool config_map, const char *ns, const char *name);
 /* The graph has all changes of Ingresses up to this revision. */
 void node_graph_set_ingress_revision(struct node_graph *g, int64_t revision);
+struct host_dates node_graph_date_hosts(struct node_graph *g, struct arena *a,
+					const struct host_write *w);
 /* host_owners_judge for the Ingresses of the graph, which are those of *ret_revision or newer. Any thread. */
 struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
-					  const struct value *ingress, const struct value *old,
+					  const struct host_write *w,
 					  int64_t *ret_revision);
 /* Likewise host_owners_find_usurper. */
 const char *node_graph_find_usurper(struct node_graph *g, struct arena *a,

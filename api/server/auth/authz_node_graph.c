@@ -427,14 +427,24 @@ void node_graph_set_ingress_revision(struct node_graph *g, int64_t revision)
 	pthread_rwlock_unlock(&g->lock);
 }
 
+struct host_dates node_graph_date_hosts(struct node_graph *g, struct arena *a,
+					const struct host_write *w)
+{
+	struct host_dates ret;
+
+	pthread_rwlock_rdlock(&g->lock);
+	ret = host_owners_date(&g->hosts, a, w);
+	pthread_rwlock_unlock(&g->lock);
+	return ret;
+}
+
 struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
-					  const struct value *ingress, const struct value *old,
-					  int64_t *ret_revision)
+					  const struct host_write *w, int64_t *ret_revision)
 {
 	struct host_ruling ret;
 
 	pthread_rwlock_rdlock(&g->lock);
-	ret = host_owners_judge(&g->hosts, a, ingress, old);
+	ret = host_owners_judge(&g->hosts, a, w);
 	*ret_revision = g->ingress_revision;
 	pthread_rwlock_unlock(&g->lock);
 	return ret;

@@ -21,6 +21,7 @@
 #include "api/machinery/defaults.h"
 #include "api/machinery/gates.h"
 #include "api/machinery/metadata.h"
+#include "api/server/admission/host_ownership.h"
 #include "api/server/auth/rbac.h"
 #include "api/server/credentials/issuing.h"
 #include "api/server/value_limit.h"
@@ -112,6 +113,7 @@ struct err *object_create(struct api_request *r)
 		value_remove(&r->object, "status");
 	if (st->prepare_create != NULL)
 		st->prepare_create(r);
+	host_ownership_write_dates(r);
 	gates_drop(r->resource_type, &r->object, NULL);
 	fill_defaults(r, r->type);
 	TRY(value_limit_check_depth(&r->old, &r->object));
@@ -326,6 +328,7 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 		if (st->prepare_update != NULL)
 			st->prepare_update(r);
 	}
+	host_ownership_write_dates(r);
 	gates_drop(r->resource_type, &r->object, &r->old);
 	fill_defaults(r, r->resource_type);
 	TRY(value_limit_check_depth(&r->old, &r->object));

@@ -56,9 +56,10 @@ def ingress_class(name, controller):
 
 
 lab.check("hosts.dormant", [ingress("open", name, "f.test", ingressClassName=name) for name in ("early", "foreign")] +
-          [ingress("plain", "f", "f.test"), ingress("team", "late", "f.test", ingressClassName="late")], ["ok"] * 4)
-lab.check("hosts.no_class_takes_them", ingress_class("early", "tripod.io/ingress"), "403")
-lab.check("hosts.other_classes", [ingress_class("late", "tripod.io/ingress"), ingress_class("foreign", "example.com/other")], ["ok"] * 2)
+          [ingress("plain", "f", "f.test"), ingress("team", "late", "f.test", ingressClassName="late")] +
+          [ingress(namespace, "moved", "g.test", ingressClassName="moved") for namespace in ("plain", "team")], ["ok"] * 6)
+lab.check("hosts.no_class_takes_them", [ingress_class(name, "tripod.io/ingress") for name in ("early", "late")], ["403"] * 2)
+lab.check("hosts.other_classes", [ingress_class("moved", "tripod.io/ingress"), ingress_class("foreign", "example.com/other")], ["ok"] * 2)
 
 refuses("name", {"enableAdmissionPlugins": ["alwayspullimages"]}, 'unknown plugin "alwayspullimages"')
 refuses("both", {"enableAdmissionPlugins": ["Priority"], "disableAdmissionPlugins": ["Priority"]}, "both enabled and disabled")

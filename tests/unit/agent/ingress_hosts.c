@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/ingress/hosts: which rules apply when Ingresses share a host, and in what order. */
 #include "agent/network/ingress/hosts.h"
+#include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/hosts/ingress_outline.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
@@ -12,6 +13,7 @@
 #define CANARY             NGINX("canary", "true")
 #define CLIENTS            NGINX("auth-tls-secret", "ca")
 #define ONLY(list)         "'" INGRESS_HOST_NAMESPACES "':'" list "'"
+#define SINCE(list) "'" INGRESS_HOSTS_SINCE "':'" list "'"
 #define PRIORITY(n)        "'" INGRESS_TRAEFIK "router.priority':'" #n "'"
 #define CHALLENGE          "/.well-known/acme-challenge/t"
 
@@ -43,9 +45,9 @@ static struct value make_object(struct arena *a, const struct object *o, size_t 
 		a,
 		arena_printf(
 			a,
-			"{'metadata':{'namespace':'%s','name':'i%zu','creationTimestamp':'%05zu','"
+			"{'metadata':{'namespace':'%s','name':'i%zu','creationTimestamp':'%s','"
 			"annotations':{%s}},'spec':{%s'ingressClassName':'tripod','rules':[%s]}}",
-			o->ns, age, age, o->annotations, fallback, rules));
+			o->ns, age, arena_time_text(a, (int64_t)age * 1000), o->annotations, fallback, rules));
 }
 
 static void put_object(struct ingress_rows *rows, struct arena *a, const struct object *o,
@@ -174,6 +176,15 @@ static const struct {
 	    { "b", "h", "/a/b", "" },
 	    { "c", "h", "/a", CANARY } },
 	  "h: b/a/b/ a/a/+c" },
+	{ "a replaced owner keeps its host and its rule",
+	  { { "c", "g", "/", "" }, { "b", "h", "/ /b", ONLY("") }, { "a", "h", "/", SINCE("h=0") } },
+	  "h: b/b/ a/; g: c/; !b" },
+	{ "an older Ingress that adds the host is a guest",
+	  { { "b", "h", "/", SINCE("h=9") }, { "a", "h", "/", "" } },
+	  "h: a/; !b" },
+	{ "any Ingress with the owner's date can exclude",
+	  { { "a", "h", "/a", "" }, { "b", "h", "/b", "" }, { "a", "h", "/c", ONLY("") "," SINCE("h=0") } },
+	  "h: a/c/ a/a/; !b" },
 	{ "others are excluded",
 	  { { "a", "h", "/a", ONLY("") }, { "b", "h", "/b", "" } },
 	  "h: a/a/; !b" },

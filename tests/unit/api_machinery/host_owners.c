@@ -2,6 +2,8 @@
 /* Which writes of Ingresses respect the owners of hosts. */
 #include "api/machinery/tripod/hosts/host_owners.h"
 
+#include "api/machinery/metadata.h"
+#include "api/machinery/tripod/hosts/host_ledger.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "tests/unit/tables.h"
@@ -14,7 +16,10 @@
 #define ELSEWHERE        OURS RULE("other.example", "/")
 #define WILDCARD         OURS RULE("*.test", "/")
 #define SHARES(list)     INGRESS_HOST_NAMESPACES ": '" list "'"
+#define SINCE(list) INGRESS_HOSTS_SINCE ": '" list "'"
 #define ALIAS(list)      INGRESS_ANNOTATIONS "server-alias: '" list "'"
+
+#define NOW_S 9
 
 /* The second of its creation is also its name. */
 struct object {
@@ -23,13 +28,18 @@ struct object {
 	const char *spec, *annotations;
 };
 
-static const struct value *make_ingress(struct arena *a, const struct object *o)
+static struct value *make_ingress(struct arena *a, const struct object *o)
 {
-	return table_parse(
+	struct value *v = ARENA_NEW(a, struct value);
+
+	if (o == NULL)
+		return v;
+	*v = *table_parse(
 		a, arena_printf(a,
 				"{metadata: {namespace: %s, name: i%d, annotations: {%s}, "
-				"creationTimestamp: '2026-01-01T00:00:0%dZ'}, spec: {%s}}",
+				"creationTimestamp: '1970-01-01T00:00:0%dZ'}, spec: {%s}}",
 				o->ns, o->second, o->annotations ?: "", o->second, o->spec));
+	return v;
 }
 
 static struct bytes make_key(struct arena *a, const struct object *o)
@@ -62,16 +72,33 @@ static void put_class(struct host_owners *owners, const char *name, const char *
 				name, annotations, controller)));
 }
 
+/* As the API server does it. Stores the new holds in `w`. */
+static struct host_ruling rule_on(const struct host_owners *owners, struct arena *a,
+				  struct host_write *w, struct value *ingress)
+{
+	struct host_ruling ruling;
+
+	w->ingress = ingress;
+	if (ingress->type != VALUE_NULL) {
+		const struct host_dates dates = host_owners_date(owners, a, w);
+
+		host_dates_write(a, &dates, ingress);
+	}
+	ruling = host_owners_judge(owners, a, w);
+	for (unsigned i = 0; i < HOST_SHARDS && ruling.objection == HOST_NO_OBJECTION; i++)
+		if ((ruling.changed >> i & 1) != 0)
+			w->holds[i] = ruling.holds[i];
+	return ruling;
+}
+
 /* `old` is NULL for a create. */
 static enum host_objection judge(const struct host_owners *owners, const struct object *written,
 				 const struct object *old)
 {
-	const struct value none = value_null();
 	scoped_arena a = { 0 };
+	struct host_write w = { .old = make_ingress(&a, old), .now_s = NOW_S };
 
-	return host_owners_judge(owners, &a, make_ingress(&a, written),
-				 old == NULL ? &none : make_ingress(&a, old))
-		.objection;
+	return rule_on(owners, &a, &w, make_ingress(&a, written)).objection;
 }
 
 /* A write is an update if one of the stored Ingresses has its namespace and second. */
@@ -120,41 +147,21 @@ static const struct {
 	  { { "shop", 1, SHOP }, { "a", 2, LOGIN, SHARES("*") } },
 	  { "b", 3, LOGIN },
 	  HOST_NEEDS_CONSENT },
-	{ "consent, and an older Ingress",
-	  { { "b", 0, ELSEWHERE }, { "shop", 1, SHOP, SHARES("b") } },
-	  { "b", 0, LOGIN },
-	  HOST_NEEDS_NEW_INGRESS },
-	{ "consent, and the same second",
-	  { { "shop", 1, SHOP, SHARES("b") } },
-	  { "b", 1, LOGIN },
-	  HOST_NEEDS_NEXT_SECOND },
+	{ "consent of the owner's second Ingress",
+	  { { "shop", 1, SHOP }, { "shop", 2, LOGIN, SHARES("b") ", " SINCE("shop.test=1") } },
+	  { "b", 3, LOGIN } },
+	{ "a date that the writer claims",
+	  { { "shop", 1, SHOP } },
+	  { "b", 2, LOGIN, SINCE("shop.test=0") },
+	  HOST_NEEDS_CONSENT },
 
-	{ "a guest keeps its path",
+	{ "a guest counts as agreed",
 	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 2, LOGIN, "a: b" } },
-	{ "a guest adds a path",
-	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 2, OURS RULE("shop.test", "/pay") },
+	  { "b", 3, OURS RULE("shop.test", "/pay") } },
+	{ "until the owner lists namespaces",
+	  { { "shop", 1, SHOP, SHARES("") }, { "b", 2, LOGIN } },
+	  { "b", 3, OURS RULE("shop.test", "/pay") },
 	  HOST_NEEDS_CONSENT },
-	{ "a guest makes its path an expression",
-	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 2, LOGIN, INGRESS_ANNOTATIONS "use-regex: 'true'" },
-	  HOST_NEEDS_CONSENT },
-	{ "a guest changes the type of its path",
-	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 2, OURS RULE("shop.test", "/login', pathType: 'Prefix") },
-	  HOST_NEEDS_CONSENT },
-	{ "a guest adds a default",
-	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 2, LOGIN ", defaultBackend: {}" },
-	  HOST_NEEDS_CONSENT },
-	{ "a guest renews",
-	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 3, OURS RULE("shop.test", "/.well-known/acme-challenge/t") } },
-	{ "a guest becomes older",
-	  { { "b", 0, ELSEWHERE }, { "shop", 1, SHOP }, { "b", 2, LOGIN } },
-	  { "b", 0, OURS "rules: [{host: shop.test}]" },
-	  HOST_NEEDS_NEW_INGRESS },
 	{ "an owner beside a guest",
 	  { { "shop", 1, SHOP }, { "b", 2, LOGIN } },
 	  { "shop", 3, OURS RULE("shop.test", "/pay") } },
@@ -169,10 +176,6 @@ static const struct {
 	{ "its own wildcard again",
 	  { { "a", 1, WILDCARD }, { "shop", 2, SHOP } },
 	  { "a", 3, WILDCARD } },
-	{ "a wildcard becomes older",
-	  { { "a", 0, ELSEWHERE }, { "shop", 1, SHOP }, { "a", 2, WILDCARD } },
-	  { "a", 0, WILDCARD },
-	  HOST_NEEDS_CONSENT },
 	{ "administrators above", { { "shop", 1, SHOP } }, { "kube-system", 2, WILDCARD } },
 	{ "below administrators", { { "kube-system", 1, WILDCARD } }, { "shop", 2, SHOP } },
 	{ "below their reserved one",
@@ -182,10 +185,6 @@ static const struct {
 	{ "a wildcard certificate",
 	  { { "shop", 1, SHOP ", " TLS("*.test") } },
 	  { "b", 2, OURS RULE("b.test", "/") ", " TLS("*.test") } },
-	{ "which becomes older",
-	  { { "b", 0, ELSEWHERE }, { "shop", 1, SHOP ", " TLS("*.test") } },
-	  { "b", 0, OURS TLS("*.test") },
-	  HOST_NEEDS_NEW_INGRESS },
 
 	{ "for another controller",
 	  { { "shop", 1, SHOP } },
@@ -222,12 +221,12 @@ TEST(host_owners, a_host_stays_with_its_first_namespace)
 
 static struct host_ruling judge_alone(const char *spec, bool is_stored)
 {
-	const struct value none = value_null(), *ingress;
+	const struct object written = { "a", 1, spec };
 	const struct host_owners owners = { 0 };
 	scoped_arena a = { 0 };
+	struct host_write w = { .old = make_ingress(&a, is_stored ? &written : NULL) };
 
-	ingress = make_ingress(&a, &(struct object){ "a", 1, spec });
-	return host_owners_judge(&owners, &a, ingress, is_stored ? ingress : &none);
+	return rule_on(&owners, &a, &w, make_ingress(&a, &written));
 }
 
 static bool must_repeat(const char *first, const char *second)
@@ -265,4 +264,125 @@ TEST(host_owners, changes_of_ingresses_and_classes_are_followed)
 	host_owners_remove(&owners, BYTES_STR("i/shop/1"));
 	CHECK_INT(owners.names.count, 0);
 	host_owners_clear(&owners, BYTES_STR(""));
+}
+
+/* A write without a spec is a delete. `want` is the Ingress' dates, or the objection. */
+struct step {
+	struct object written;
+	const char *want;
+	int64_t now_s; /* 0: NOW_S */
+	const char *waived;
+};
+#define LATER (NOW_S + HOST_HOLD_S)
+
+static const struct {
+	const char *title;
+	struct step steps[6];
+} stories[] = {
+	{ "an older Ingress joins",
+	  { { { "b", 0, ELSEWHERE } },
+	    { { "shop", 1, SHOP, SHARES("b") } },
+	    { { "b", 0, LOGIN }, "shop.test=9" },
+	    { { "b", 0, LOGIN, SINCE("shop.test=0") }, "shop.test=9", LATER } } },
+	{ "a guest of the same second",
+	  { { { "shop", 1, SHOP, SHARES("b") } }, { { "b", 1, LOGIN }, "shop.test=2" } } },
+	{ "a wildcard certificate is added",
+	  { { { "b", 0, ELSEWHERE } }, { { "b", 0, ELSEWHERE ", " TLS("*.test") }, "tls:*.test=9" } } },
+	{ "the owner is replaced",
+	  { { { "shop", 1, SHOP, SHARES("b") } },
+	    { { "b", 2, LOGIN, SHARES("") } },
+	    { { "shop", 1 } },
+	    { { "c", 3, LOGIN }, "held" },
+	    { { "shop", 4, SHOP }, "shop.test=1" },
+	    { { "c", 5, LOGIN }, "consent" } } },
+	{ "its second Ingress stays",
+	  { { { "shop", 1, SHOP, SHARES("b") } },
+	    { { "b", 2, LOGIN, SHARES("*") } },
+	    { { "shop", 3, SHOP }, "shop.test=1" },
+	    { { "shop", 1 } },
+	    { { "c", 4, LOGIN }, "consent", LATER } } },
+	{ "a hold ends",
+	  { { { "shop", 1, SHOP } },
+	    { { "shop", 1, ELSEWHERE }, "other.example=9" },
+	    { { "b", 2, LOGIN }, "held", LATER - 1 },
+	    { { "b", 2, WILDCARD }, "held", LATER - 1 },
+	    { { "b", 2, LOGIN }, "", LATER } } },
+	{ "a wildcard is held", { { { "a", 1, WILDCARD } }, { { "a", 1 } }, { { "b", 2, SHOP }, "held" } } },
+	{ "a host moves",
+	  { { { "shop", 1, SHOP } },
+	    { { "shop", 1 } },
+	    { { "b", 2, SHOP }, "", .waived = ",shop," },
+	    { { "shop", 3, SHOP }, "consent" } } },
+};
+
+static const char *take_step(struct host_owners *owners, struct arena *a, struct map *stored,
+			     struct host_write *w, const struct step *step)
+{
+	static const char *const objections[] = { [HOST_NEEDS_CONSENT] = "consent",
+						  [HOST_IS_HELD] = "held",
+						  [HOST_NEEDS_NEW_DATE] = "date" };
+	const struct bytes key = make_key(a, &step->written);
+	struct value *ingress = make_ingress(a, step->written.spec == NULL ? NULL : &step->written);
+	enum host_objection objection;
+
+	w->old = map_get(stored, key) ?: make_ingress(a, NULL);
+	w->now_s = step->now_s ?: NOW_S;
+	w->waived = step->waived;
+	objection = rule_on(owners, a, w, ingress).objection;
+	if (objection != HOST_NO_OBJECTION)
+		return objections[objection];
+	map_set(stored, key, ingress);
+	if (ingress->type == VALUE_NULL)
+		host_owners_remove(owners, key);
+	else
+		host_owners_put_ingress(owners, key, ingress);
+	return value_cstr(a, metadata_annotation(ingress, INGRESS_HOSTS_SINCE));
+}
+
+TEST(host_owners, dates_and_holds_outlast_ingresses)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(stories); i++) {
+		const struct step *steps = stories[i].steps;
+		struct host_owners owners = { 0 };
+		struct host_write w = { 0 };
+		struct map stored = { 0 };
+		scoped_arena a = { 0 };
+
+		for (size_t k = 0; k < ARRAY_SIZE(stories[i].steps) && steps[k].written.ns != NULL; k++) {
+			const char *got = take_step(&owners, &a, &stored, &w, &steps[k]);
+
+			if (strcmp(got, steps[k].want ?: "") != 0)
+				test_fail(__FILE__, __LINE__, "%s, %zu: %s", stories[i].title, k, got);
+		}
+		map_deinit(&stored);
+		host_owners_clear(&owners, BYTES_STR(""));
+	}
+}
+
+TEST(host_owners, an_outdated_date_is_refused)
+{
+	const struct object shop = { "shop", 2, SHOP, SHARES("b") };
+	struct host_owners owners = { 0 };
+	scoped_arena a = { 0 };
+	struct host_write w = { .old = make_ingress(&a, NULL) };
+
+	put_ingress(&owners, &shop);
+	w.ingress = make_ingress(&a, &(struct object){ "b", 2, LOGIN });
+	CHECK_INT(host_owners_judge(&owners, &a, &w).objection, HOST_NEEDS_NEW_DATE);
+	w.ingress = make_ingress(&a, &(struct object){ "shop", 3, LOGIN });
+	CHECK_INT(host_owners_judge(&owners, &a, &w).objection, HOST_NEEDS_NEW_DATE);
+	host_owners_clear(&owners, BYTES_STR(""));
+}
+
+TEST(host_ledger, keeps_valid_lines_within_its_limits)
+{
+	scoped_arena a = { 0 };
+	struct host_ledger l = { &a, .bytes_max = 80, .namespace_bytes_max = 30 };
+
+	host_ledger_read(&l, BYTES_STR("h a 1 0\nh\nh b 1\nh b x 0\nh b 1 5\nh b 2 6\n"), 5);
+	CHECK(host_ledger_add(&l, "i", (struct host_user){ "a", 3 }) == NULL);
+	CHECK(host_ledger_add(&l, "i", (struct host_user){ "c", 3 }) != NULL);
+	CHECK(host_ledger_add(&l, "i", (struct host_user){ "d", 3 }) == NULL);
+	CHECK_STR(arena_text(&a, host_ledger_write(&l)), "h a 1 0\nh b 2 6\ni c 3 0\n");
+	host_ledger_deinit(&l);
 }

@@ -4,9 +4,12 @@
  *
  *   name -> its uses -> their Ingresses -> class        "below *.a.example" -> the uses of "b.a.example"
  *
- * Nodes and controllers give a host to its oldest Ingress. So a write is refused if it adds another
- * namespace's host without consent, or if it would make another Ingress the oldest of that host. Only what
- * a write adds is judged: a guest that is there already keeps its paths, and can renew its certificates.
+ * Nodes and controllers give a host to the namespace with the earliest date (host_dates.h). An Ingress gets the
+ * date of its namespace for a name, or else a later one than the owner's. A name that an Ingress gives up stays
+ * with its namespace for a while, as a hold.
+ *
+ * Only the names that a write adds are judged. A namespace that has a name already counts as agreed, until the
+ * owner lists the namespaces that may share it.
  *
  * Rules without a host belong to all. So does a wildcard in `tls`, which gets no requests, and which each
  * team lists to use the same certificate.
@@ -14,6 +17,7 @@
 #include "api/machinery/tripod/hosts/host_owners.h"
 
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/hosts/host_ledger.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "base/array.h"
@@ -21,10 +25,10 @@
 #include "base/stable_hash.h"
 
 #define ADMINISTRATORS "kube-system"
-#define CHALLENGES     "/.well-known/acme-challenge/"
-/* Prefixes of names in the index that are no hosts. */
-#define BELOW       "below "
-#define CERTIFICATE "tls "
+#define BELOW          "below " /* A prefix of names in the index that are no hosts. */
+/* Of the holds in one shard, and of those of one namespace there. */
+#define HOLDS_BYTES           ((size_t)64 * 1024)
+#define HOLDS_NAMESPACE_BYTES ((size_t)4 * 1024)
 
 struct name {
 	struct list uses;
@@ -36,6 +40,7 @@ struct use {
 	struct name *name;
 	const struct name *host; /* Differs from `name` below a wildcard. */
 	const struct user *user;
+	int64_t since_s;
 };
 
 /* An Ingress or an IngressClass. */
@@ -44,44 +49,32 @@ struct user {
 	struct bytes key, ingress_class;
 	const char *namespaces; /* For ingress_namespaces_have. */
 	bool is_ours;           /* Of a class. */
-	const char *ns, *created, *id;
+	const char *ns, *id;
+	struct host_dates dates;
 	struct use *uses;
 	size_t use_count;
 };
 
 /* ---- what an Ingress claims ---- */
 
-struct claim {
-	const char *host;
-	const char *path;  /* "": the name alone. */
-	const char *match; /* How the path is compared with requests. */
-};
-
 struct claims {
 	struct arena *a;
-	struct claim *items;
-	size_t count, cap;
-	struct map keys;
+	const char **names;
+	size_t count;
+	struct map set;
 };
 
-static struct bytes make_key(struct arena *a, struct claim claim)
+static void add_name(struct claims *c, const char *name)
 {
-	const char *key = arena_printf(a, "%s %s %s", claim.host, claim.match, claim.path);
-
-	return BYTES_STR(key);
-}
-
-static void add_claim(struct claims *c, struct claim claim)
-{
-	if (claim.host[0] == '\0' || map_set(&c->keys, make_key(c->a, claim), c) != NULL)
+	if (name[0] == '\0' || map_set(&c->set, BYTES_STR(name), c) != NULL)
 		return;
-	ARENA_GROW(c->a, c->items, c->count, c->cap);
-	c->items[c->count++] = claim;
+	ARENA_GROW_BY_COUNT(c->a, c->names, c->count);
+	c->names[c->count++] = name;
 }
 
-static void add_name(struct claims *c, const char *host)
+static bool has_claim(const struct claims *c, const char *name)
 {
-	add_claim(c, (struct claim){ host, "", "" });
+	return map_get(&c->set, BYTES_STR(name)) != NULL;
 }
 
 static void add_aliases(struct claims *c, const struct value *ingress)
@@ -99,47 +92,20 @@ static void add_aliases(struct claims *c, const struct value *ingress)
 
 static void add_hosts(struct claims *c, const struct value *ingress)
 {
-	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
-		add_name(c, value_get_cstr(c->a, rule, "host"));
+	VALUE_FOR(rule, value_path(ingress, "spec.rules")) {
+		const char *host = value_get_cstr(c->a, rule, "host");
+
+		add_name(c, host[0] == '\0' ? "*" : host);
+	}
 	VALUE_FOR(tls, value_path(ingress, "spec.tls")) {
 		VALUE_FOR(item, value_get(tls, "hosts")) {
 			const char *host = value_cstr(c->a, item);
 
-			add_name(c, host[0] == '*' ? arena_printf(c->a, CERTIFICATE "%s", host)
+			add_name(c, host[0] == '*' ? arena_printf(c->a, HOST_CERTIFICATE "%s", host)
 						   : host);
 		}
 	}
 	add_aliases(c, ingress);
-}
-
-/* "/b" as an expression also gets "/billing", so it is another claim. */
-static const char *describe_match(struct arena *a, const struct ingress_options *options,
-				  const struct value *item)
-{
-	const char *type = value_get_cstr(a, item, "pathType");
-	const bool is_pattern = ingress_options_pattern(options, value_get_bytes(item, "path"),
-							strcmp(type, "Exact") == 0);
-
-	return arena_printf(a, "%s,%d,%d", type, is_pattern, (int)options->matcher);
-}
-
-static void add_paths(struct claims *c, const struct value *ingress)
-{
-	struct ingress_options options;
-
-	ingress_options_read(c->a, ingress, &options);
-	VALUE_FOR(rule, value_path(ingress, "spec.rules")) {
-		const char *host = value_get_cstr(c->a, rule, "host");
-
-		if (value_path(ingress, "spec.defaultBackend") != NULL)
-			add_claim(c, (struct claim){ host, "default", "" });
-		VALUE_FOR(item, value_path(rule, "http.paths")) {
-			const char *path = value_get_cstr(c->a, item, "path");
-
-			add_claim(c, (struct claim){ host, path[0] == '\0' ? "/" : path,
-						     describe_match(c->a, &options, item) });
-		}
-	}
 }
 
 /* "*.example.com" for "a.example.com". A wildcard stands for one label. */
@@ -148,9 +114,15 @@ static const char *make_wildcard(struct arena *a, const char *host)
 	return arena_printf(a, "*%s", strchrnul(host, '.'));
 }
 
-static bool is_certificate(const char *host)
+static bool belongs_to_all(const char *name)
 {
-	return strncmp(host, CERTIFICATE, strlen(CERTIFICATE)) == 0;
+	return strcmp(name, "*") == 0 ||
+	       strncmp(name, HOST_CERTIFICATE, strlen(HOST_CERTIFICATE)) == 0;
+}
+
+static bool is_exact_host(const char *name)
+{
+	return name[0] != '*' && !belongs_to_all(name);
 }
 
 static struct user describe_ingress(struct arena *a, const struct value *ingress)
@@ -162,7 +134,7 @@ static struct user describe_ingress(struct arena *a, const struct value *ingress
 		.ingress_class = BYTES_STR(ingress_class),
 		.namespaces = ingress_namespaces_read(a, ingress, INGRESS_HOST_NAMESPACES),
 		.ns = ns,
-		.created = value_cstr(a, value_path(ingress, "metadata.creationTimestamp")),
+		.dates = host_dates_read(a, ingress),
 		.id = arena_printf(a, "%s/%s", ns, metadata_name(a, ingress)),
 	};
 }
@@ -182,6 +154,7 @@ static struct name *add_use(struct host_owners *o, struct user *user, const char
 		map_set(&o->names, BYTES_STR(name->text), name);
 	}
 	*use = (struct use){ .name = name, .host = host ?: name, .user = user };
+	use->since_s = host_dates_get(&user->dates, use->host->text);
 	list_push_back(&name->uses, &use->link);
 	return name;
 }
@@ -221,7 +194,7 @@ void host_owners_put_ingress(struct host_owners *o, struct bytes key, const stru
 
 	host_owners_remove(o, key);
 	add_hosts(&c, ingress);
-	map_deinit(&c.keys);
+	map_deinit(&c.set);
 	arena_init(&a, 512);
 	user = ARENA_NEW(&a, struct user);
 	*user = describe_ingress(&a, ingress);
@@ -229,10 +202,10 @@ void host_owners_put_ingress(struct host_owners *o, struct bytes key, const stru
 	user->uses = arena_alloc(&a, 2 * c.count * sizeof(*user->uses));
 	user->arena = a;
 	for (size_t i = 0; i < c.count; i++) {
-		const char *host = c.items[i].host;
+		const char *host = c.names[i];
 		const struct name *name = add_use(o, user, host, NULL);
 
-		if (host[0] != '*' && !is_certificate(host))
+		if (is_exact_host(host))
 			add_use(o, user,
 				arena_printf(&scratch, BELOW "%s", make_wildcard(&scratch, host)),
 				name);
@@ -283,20 +256,26 @@ void host_owners_clear(struct host_owners *o, struct bytes prefix)
 	map_deinit(&o->names);
 }
 
-/* ---- decisions ---- */
+/* ---- the holders of a name ---- */
 
-/* The users of a name, as one namespace sees them. */
 struct holders {
-	const struct user *owner; /* NULL: there are none. */
-	bool has_own;
+	struct host_user owner;     /* Zeroed: there are none. */
+	const struct use *speaker;  /* Of the owner's Ingress that gives consent; NULL = none. */
+	bool has_writer; /* Its namespace is among them, */
+	int64_t writer_since_s; /* with this date. */
 };
 
 struct hearing {
 	const struct host_owners *o;
 	struct arena *a;
+	const struct host_write *w;
 	struct user writer;
-	bool is_create;
-	struct map holders; /* By name. */
+	struct claims before, after; /* Of the old and the new Ingress, if they are served. */
+	struct map holders;          /* By name. */
+	struct host_ledger *holds[HOST_SHARDS]; /* Read on demand. */
+	struct map held_below; /* Wildcard -> struct value, a list of hosts. Filled on demand. */
+	bool has_held_below;
+	struct host_ruling ruling;
 };
 
 static bool is_served(const struct host_owners *o, struct bytes name)
@@ -306,10 +285,84 @@ static bool is_served(const struct host_owners *o, struct bytes name)
 	return ingress_class != NULL ? ingress_class->is_ours : ingress_class_is_ours(name, NULL);
 }
 
-/* The order of agent/network/ingress/rows.c. */
-static bool is_older(const struct user *x, const struct user *y)
+static unsigned find_shard(const char *name)
 {
-	return (strcmp(x->created, y->created) ?: strcmp(x->id, y->id)) < 0;
+	return (unsigned)(stable_hash(BYTES_STR(name)) % HOST_SHARDS);
+}
+
+static uint64_t shard_bit(const char *name)
+{
+	return UINT64_C(1) << find_shard(name);
+}
+
+static struct host_ledger *need_holds(struct hearing *h, unsigned shard)
+{
+	if (h->holds[shard] == NULL) {
+		h->holds[shard] = ARENA_NEW(h->a, struct host_ledger);
+		*h->holds[shard] = (struct host_ledger){ h->a, HOLDS_BYTES, HOLDS_NAMESPACE_BYTES };
+		host_ledger_read(h->holds[shard], h->w->holds[shard], h->w->now_s);
+	}
+	return h->holds[shard];
+}
+
+static struct host_user get_user(const struct use *use)
+{
+	return (struct host_user){ use->user->ns, use->since_s };
+}
+
+/* The order of agent/network/ingress/hosts.c. */
+static bool speaks_before(const struct use *x, const struct use *y)
+{
+	const struct user *a = x->user, *b = y->user;
+	const int order = host_user_compare(get_user(x), get_user(y))
+				  ?: (a->namespaces == NULL) - (b->namespaces == NULL);
+
+	if (order != 0)
+		return order < 0;
+	if (a->dates.created_s != b->dates.created_s)
+		return a->dates.created_s < b->dates.created_s;
+	return strcmp(a->id, b->id) < 0;
+}
+
+static void add_holder(struct hearing *h, struct holders *holders, struct host_user user)
+{
+	if (strcmp(user.ns, h->writer.ns) == 0) {
+		holders->has_writer = true;
+		holders->writer_since_s = min(holders->writer_since_s, user.since_s);
+	}
+	if (holders->owner.ns == NULL || host_user_compare(user, holders->owner) < 0)
+		holders->owner = user;
+}
+
+/* A hold that is waived ends with this write, or its namespace could come back as the owner. */
+static void add_holds(struct hearing *h, struct holders *holders, const char *name)
+{
+	for (struct host_entry *e = host_ledger_list(need_holds(h, find_shard(name)), name);
+	     e != NULL; e = e->next_of_host) {
+		e->is_void = ingress_namespaces_have(h->w->waived, e->user.ns);
+		if (e->is_void)
+			h->ruling.changed |= shard_bit(name);
+		else
+			add_holder(h, holders, e->user);
+	}
+}
+
+static void add_uses(struct hearing *h, struct holders *holders, const struct name *name)
+{
+	LIST_FOR(link, &name->uses) {
+		const struct use *use = container_of(link, struct use, link);
+
+		if (is_served(h->o, use->user->ingress_class))
+			add_holder(h, holders, get_user(use));
+	}
+	LIST_FOR(link, &name->uses) {
+		const struct use *use = container_of(link, struct use, link);
+
+		if (is_served(h->o, use->user->ingress_class) &&
+		    strcmp(use->user->ns, holders->owner.ns) == 0 &&
+		    (holders->speaker == NULL || speaks_before(use, holders->speaker)))
+			holders->speaker = use;
+	}
 }
 
 static const struct holders *find_holders(struct hearing *h, const char *text)
@@ -320,167 +373,278 @@ static const struct holders *find_holders(struct hearing *h, const char *text)
 	if (found != NULL)
 		return found;
 	found = ARENA_NEW(h->a, struct holders);
+	found->writer_since_s = INT64_MAX;
 	map_set(&h->holders, BYTES_STR(text), found);
-	if (name == NULL)
-		return found;
-	LIST_FOR(link, &name->uses) {
-		const struct user *user = container_of(link, struct use, link)->user;
-
-		if (!is_served(h->o, user->ingress_class))
-			continue;
-		found->has_own |= strcmp(user->ns, h->writer.ns) == 0;
-		if (found->owner == NULL || is_older(user, found->owner))
-			found->owner = user;
-	}
+	add_holds(h, found, text);
+	if (name != NULL)
+		add_uses(h, found, name);
 	return found;
 }
 
-static const char *get_namespaces(const struct hearing *h, const struct user *owner)
+static void index_holds_by_wildcard(struct hearing *h)
 {
-	const struct user *ingress_class = map_get(&h->o->class_names, owner->ingress_class);
+	h->has_held_below = true;
+	for (unsigned shard = 0; shard < HOST_SHARDS; shard++) {
+		const struct host_ledger *holds = need_holds(h, shard);
 
-	return owner->namespaces ?: ingress_class != NULL ? ingress_class->namespaces : NULL;
+		for (size_t i = 0; i < holds->count; i++) {
+			const char *host = holds->entries[i]->host;
+			const char *wildcard = make_wildcard(h->a, host);
+			struct value *list = map_get(&h->held_below, BYTES_STR(wildcard));
+
+			if (list == NULL) {
+				list = ARENA_NEW(h->a, struct value);
+				*list = value_list();
+				map_set(&h->held_below, BYTES_STR(wildcard), list);
+			}
+			if (is_exact_host(host))
+				value_append(h->a, list, value_str(host));
+		}
+	}
 }
 
-static bool has_consent(const struct hearing *h, const struct user *owner)
+static void begin_hearing(struct hearing *h)
 {
-	return strcmp(owner->ns, h->writer.ns) == 0 ||
-	       ingress_namespaces_have(get_namespaces(h, owner), h->writer.ns);
+	const struct host_write *w = h->w;
+
+	h->before.a = h->after.a = h->a;
+	h->writer = describe_ingress(h->a, w->ingress->type == VALUE_NULL ? w->old : w->ingress);
+	if (w->old->type != VALUE_NULL && is_served(h->o, ingress_class_name(w->old)))
+		add_hosts(&h->before, w->old);
+	if (w->ingress->type != VALUE_NULL && is_served(h->o, h->writer.ingress_class))
+		add_hosts(&h->after, w->ingress);
 }
 
-static struct host_ruling object_to(struct hearing *h, enum host_objection objection,
-				    const char *host)
+static void end_hearing(struct hearing *h)
 {
-	host += is_certificate(host) ? strlen(CERTIFICATE) : 0;
-	return (struct host_ruling){ .objection = objection, .host = arena_strdup(h->a, host) };
+	for (unsigned i = 0; i < HOST_SHARDS; i++)
+		if (h->holds[i] != NULL)
+			host_ledger_deinit(h->holds[i]);
+	map_deinit(&h->before.set);
+	map_deinit(&h->after.set);
+	map_deinit(&h->holders);
+	map_deinit(&h->held_below);
 }
 
-/* For a name that has no owner yet. Administrators' wildcards are for all, unless they say otherwise. */
-static struct host_ruling judge_above(struct hearing *h, const char *host)
+/* ---- dates ---- */
+
+static int64_t choose_date(struct hearing *h, const struct host_dates *old, const char *name)
+{
+	const struct holders *holders = find_holders(h, name);
+	int64_t since_s = h->writer.dates.created_s;
+
+	if (has_claim(&h->before, name))
+		return min(host_dates_get(old, name), holders->writer_since_s);
+	if (holders->has_writer)
+		return holders->writer_since_s;
+	if (h->w->old->type != VALUE_NULL)
+		since_s = max(since_s, h->w->now_s);
+	return holders->owner.ns == NULL ? since_s : max(since_s, holders->owner.since_s + 1);
+}
+
+struct host_dates host_owners_date(const struct host_owners *o, struct arena *a,
+				   const struct host_write *w)
+{
+	const struct host_dates old = host_dates_read(a, w->old);
+	struct hearing h = { .o = o, .a = a, .w = w };
+	struct host_dates dates;
+
+	begin_hearing(&h);
+	dates = (struct host_dates){ .created_s = h.writer.dates.created_s };
+	if (h.after.count > 0)
+		qsort(h.after.names, h.after.count, sizeof(*h.after.names), text_compare);
+	for (size_t i = 0; i < h.after.count; i++) {
+		const char *name = h.after.names[i];
+		const struct host_date date = { name, choose_date(&h, &old, name) };
+
+		if (date.since_s == dates.created_s)
+			continue;
+		ARENA_GROW_BY_COUNT(a, dates.items, dates.count);
+		dates.items[dates.count++] = date;
+	}
+	end_hearing(&h);
+	return dates;
+}
+
+/* ---- consent ---- */
+
+static const char *get_namespaces(const struct hearing *h, const struct holders *holders)
+{
+	const struct user *user, *ingress_class;
+
+	if (holders->speaker == NULL)
+		return NULL;
+	user = holders->speaker->user;
+	ingress_class = map_get(&h->o->class_names, user->ingress_class);
+	return user->namespaces ?: ingress_class != NULL ? ingress_class->namespaces : NULL;
+}
+
+static bool is_of_writer(const struct hearing *h, const struct holders *holders)
+{
+	return holders->owner.ns != NULL && strcmp(holders->owner.ns, h->writer.ns) == 0;
+}
+
+static bool has_consent(const struct hearing *h, const struct holders *holders)
+{
+	return holders->owner.ns == NULL || is_of_writer(h, holders) ||
+	       ingress_namespaces_have(get_namespaces(h, holders), h->writer.ns);
+}
+
+/* Returns false, as the functions that follow do with an objection. */
+static bool object_to(struct hearing *h, enum host_objection objection, const char *name)
+{
+	h->ruling.objection = objection;
+	h->ruling.host = arena_strdup(h->a, name);
+	h->ruling.owner = arena_strdup(h->a, find_holders(h, name)->owner.ns);
+	return false;
+}
+
+static bool check_consent(struct hearing *h, const char *name)
+{
+	const struct holders *holders = find_holders(h, name);
+
+	return has_consent(h, holders) ||
+	       object_to(h, holders->speaker == NULL ? HOST_IS_HELD : HOST_NEEDS_CONSENT, name);
+}
+
+/* Administrators' wildcards are for all, unless they say otherwise. */
+static bool check_above(struct hearing *h, const char *host)
 {
 	const char *wildcard = make_wildcard(h->a, host);
-	const struct user *owner = find_holders(h, wildcard)->owner;
+	const struct holders *holders = find_holders(h, wildcard);
 
-	if (owner == NULL || has_consent(h, owner) ||
-	    (strcmp(owner->ns, ADMINISTRATORS) == 0 && get_namespaces(h, owner) == NULL))
-		return (struct host_ruling){ 0 };
-	return object_to(h, HOST_NEEDS_CONSENT, wildcard);
+	if (holders->owner.ns != NULL && strcmp(holders->owner.ns, ADMINISTRATORS) == 0 &&
+	    get_namespaces(h, holders) == NULL)
+		return true;
+	return strcmp(wildcard, "*") == 0 || check_consent(h, wildcard);
 }
 
-/* A wildcard gets a name when that loses its Ingress, and can exclude names that are newer than itself. */
-static struct host_ruling judge_below(struct hearing *h, const char *wildcard, bool is_first)
+/* A wildcard gets the requests of a name that loses its Ingress. */
+static bool check_below(struct hearing *h, const char *wildcard)
 {
 	const char *text = arena_printf(h->a, BELOW "%s", wildcard);
 	const struct name *below = map_get(&h->o->names, BYTES_STR(text));
 
-	if (below == NULL || strcmp(h->writer.ns, ADMINISTRATORS) == 0)
-		return (struct host_ruling){ 0 };
-	LIST_FOR(link, &below->uses) {
-		const char *host = container_of(link, struct use, link)->host->text;
-		const struct user *owner = find_holders(h, host)->owner;
-
-		if (owner != NULL && !has_consent(h, owner) &&
-		    (is_first || is_older(&h->writer, owner)))
-			return object_to(h, HOST_NEEDS_CONSENT, host);
-	}
-	return (struct host_ruling){ 0 };
+	if (strcmp(h->writer.ns, ADMINISTRATORS) == 0)
+		return true;
+	if (!h->has_held_below)
+		index_holds_by_wildcard(h);
+	VALUE_FOR(host, (const struct value *)map_get(&h->held_below, BYTES_STR(wildcard)))
+		if (!check_consent(h, value_cstr(h->a, host)))
+			return false;
+	if (below == NULL)
+		return true;
+	LIST_FOR(link, &below->uses)
+		if (!check_consent(h, container_of(link, struct use, link)->host->text))
+			return false;
+	return true;
 }
 
-static bool is_challenge(const char *path)
+static bool check_name(struct hearing *h, const char *name)
 {
-	return strncmp(path, CHALLENGES, strlen(CHALLENGES)) == 0 && strchr(path, '|') == NULL;
+	const struct holders *holders = find_holders(h, name);
+
+	if (belongs_to_all(name))
+		return true;
+	if (holders->owner.ns == NULL)
+		return name[0] == '*' ? check_below(h, name) : check_above(h, name);
+	if (holders->has_writer &&
+	    get_namespaces(h, holders) == NULL)
+		return true;
+	return check_consent(h, name);
 }
 
-static struct host_ruling judge_claim(struct hearing *h, struct claim claim)
+/* Whether the host keeps its owner with the date that the Ingress has for it. */
+static bool check_date(struct hearing *h, const char *name)
 {
-	const struct holders *holders = find_holders(h, claim.host);
-	const struct user *owner = holders->owner;
-	const bool is_name = claim.path[0] == '\0';
+	const struct host_user owner = find_holders(h, name)->owner;
+	const struct host_user writer = { h->writer.ns, host_dates_get(&h->writer.dates, name) };
 
-	if (owner != NULL && strcmp(owner->ns, h->writer.ns) != 0) {
-		if (!has_consent(h, owner) && !is_certificate(claim.host) &&
-		    !(holders->has_own && (is_name || is_challenge(claim.path))))
-			return object_to(h, HOST_NEEDS_CONSENT, claim.host);
-		if (is_name && is_older(&h->writer, owner))
-			return object_to(
-				h, h->is_create ? HOST_NEEDS_NEXT_SECOND : HOST_NEEDS_NEW_INGRESS,
-				claim.host);
-	}
-	if (!is_name || is_certificate(claim.host))
-		return (struct host_ruling){ 0 };
-	if (claim.host[0] == '*')
-		return judge_below(h, claim.host, owner == NULL);
-	return owner == NULL ? judge_above(h, claim.host) : (struct host_ruling){ 0 };
+	if (owner.ns == NULL)
+		return true;
+	if (strcmp(owner.ns, writer.ns) == 0 ? writer.since_s <= owner.since_s
+					     : host_user_compare(owner, writer) < 0)
+		return true;
+	return object_to(h, HOST_NEEDS_NEW_DATE, name);
 }
 
-static uint64_t shard_bit(const char *host)
-{
-	return UINT64_C(1) << stable_hash(BYTES_STR(host)) % HOST_SHARDS;
-}
+/* ---- rulings ---- */
 
 /* A name depends on its wildcard, and a wildcard on names that can be in any shard. */
-static void add_shards(struct arena *a, const char *host, struct host_ruling *ruling)
+static bool claim_name(struct hearing *h, const char *name)
 {
-	ruling->changed |= shard_bit(host);
-	ruling->read |=
-		host[0] == '*' ? UINT64_MAX : shard_bit(host) | shard_bit(make_wildcard(a, host));
+	h->ruling.changed |= shard_bit(name);
+	h->ruling.read |= shard_bit(name);
+	if (is_exact_host(name))
+		h->ruling.read |= shard_bit(make_wildcard(h->a, name));
+	else if (!belongs_to_all(name))
+		h->ruling.read = UINT64_MAX;
+	return check_name(h, name) && check_date(h, name);
+}
+
+static void hold_name(struct hearing *h, const char *name, int64_t since_s)
+{
+	struct host_ledger *holds = need_holds(h, find_shard(name));
+	struct host_entry *entry = host_ledger_find(holds, name, h->writer.ns);
+
+	if (entry == NULL)
+		entry = host_ledger_add(holds, name, (struct host_user){ h->writer.ns, since_s });
+	if (entry == NULL)
+		return;
+	entry->user.since_s = min(entry->user.since_s, since_s);
+	entry->until_s = h->w->now_s + HOST_HOLD_S;
+	h->ruling.changed |= shard_bit(name);
 }
 
 struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *a,
-				     const struct value *ingress, const struct value *old)
+				     const struct host_write *w)
 {
-	struct hearing h = { .o = o,
-			     .a = a,
-			     .writer = describe_ingress(a, ingress),
-			     .is_create = old->type == VALUE_NULL };
-	struct claims c = { .a = a };
-	struct host_ruling ruling = { 0 };
-	size_t first;
+	const struct host_dates old = host_dates_read(a, w->old);
+	struct hearing h = { .o = o, .a = a, .w = w };
 
-	if (!is_served(o, h.writer.ingress_class))
-		return ruling;
-	if (!h.is_create && is_served(o, ingress_class_name(old))) {
-		add_hosts(&c, old);
-		add_paths(&c, old);
-	}
-	first = c.count;
-	add_hosts(&c, ingress);
-	add_paths(&c, ingress);
-	for (size_t i = first; i < c.count && ruling.objection == HOST_NO_OBJECTION; i++)
-		ruling = judge_claim(&h, c.items[i]);
-	for (size_t i = first; i < c.count; i++)
-		if (c.items[i].path[0] == '\0')
-			add_shards(a, c.items[i].host, &ruling);
-	map_deinit(&c.keys);
-	map_deinit(&h.holders);
-	return ruling;
+	begin_hearing(&h);
+	for (size_t i = 0; i < h.after.count; i++)
+		if (!has_claim(&h.before, h.after.names[i]) && !claim_name(&h, h.after.names[i]))
+			break;
+	/* The update that removes the last finalizer deletes the Ingress. */
+	for (size_t i = 0; i < h.before.count; i++)
+		if (!has_claim(&h.after, h.before.names[i]) || metadata_is_deleting(w->old))
+			hold_name(&h, h.before.names[i], host_dates_get(&old, h.before.names[i]));
+	for (unsigned i = 0; i < HOST_SHARDS; i++)
+		if ((h.ruling.changed >> i & 1) != 0)
+			h.ruling.holds[i] = host_ledger_write(need_holds(&h, i));
+	end_hearing(&h);
+	return h.ruling;
 }
 
-static bool would_displace(struct hearing *h, const struct user *user)
+static bool may_join(struct hearing *h, const struct user *user)
 {
+	h->writer = *user;
+	map_deinit(&h->holders); /* They depend on the writer. */
 	for (size_t i = 0; i < user->use_count; i++) {
-		const char *host = user->uses[i].host->text;
-		const struct user *owner = find_holders(h, host)->owner;
+		const char *name = user->uses[i].host->text;
 
-		if (owner != NULL && !is_certificate(host) && strcmp(owner->ns, user->ns) != 0 &&
-		    is_older(user, owner))
-			return true;
+		if (belongs_to_all(name) || is_of_writer(h, find_holders(h, name)))
+			continue;
+		if (!check_name(h, name) || !check_date(h, name))
+			return false;
 	}
-	return false;
+	return true;
 }
 
+/* The Ingresses of the class are not compared with each other: they have shared their hosts at another controller. */
 const char *host_owners_find_usurper(const struct host_owners *o, struct arena *a,
 				     const struct value *ingress_class)
 {
 	const char *name = metadata_name(a, ingress_class), *usurper = NULL;
-	struct hearing h = { .o = o, .a = a, .writer.ns = "" };
+	const struct host_write without_holds = { 0 };
+	struct hearing h = { .o = o, .a = a, .w = &without_holds };
 
-	if (!ingress_class_is_ours(BYTES_STR(name), ingress_class))
+	if (!ingress_class_is_ours(BYTES_STR(name), ingress_class) || is_served(o, BYTES_STR(name)))
 		return NULL;
 	MAP_FOR(const struct user, user, &o->ingresses)
-		if (usurper == NULL && bytes_eq_str(user->ingress_class, name) &&
-		    would_displace(&h, user))
+		if (usurper == NULL && bytes_eq_str(user->ingress_class, name) && !may_join(&h, user))
 			usurper = arena_strdup(a, user->id);
-	map_deinit(&h.holders);
+	end_hearing(&h);
 	return usurper;
 }

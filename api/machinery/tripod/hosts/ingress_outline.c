@@ -4,6 +4,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/hosts/host_dates.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 
@@ -15,6 +16,7 @@ static struct value select_annotations(struct arena *a, const struct value *ingr
 	static const char *const keys[] = {
 		"kubernetes.io/ingress.class",
 		INGRESS_HOST_NAMESPACES,
+		INGRESS_HOSTS_SINCE,
 		INGRESS_ANNOTATIONS "canary",
 		INGRESS_ANNOTATIONS "rewrite-target",
 		INGRESS_ANNOTATIONS "server-alias",

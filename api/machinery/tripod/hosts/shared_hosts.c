@@ -17,7 +17,7 @@ static const struct host_user *get_user(const struct gateway_claim *c)
 
 static bool is_older(const struct ingress_claim *ingress, const struct host_user *other)
 {
-	return ingress->owner.created_s <= other->created_s;
+	return ingress->owner.since_s <= other->since_s;
 }
 
 static bool is_reserved(const struct ingress_claim *ingress, const struct gateway_claim *c)

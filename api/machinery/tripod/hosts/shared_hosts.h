@@ -6,14 +6,9 @@
 #ifndef API_MACHINERY_TRIPOD_HOSTS_SHARED_HOSTS_H
 #define API_MACHINERY_TRIPOD_HOSTS_SHARED_HOSTS_H
 
-#include "base/mem.h"
+#include "api/machinery/tripod/hosts/host_dates.h"
 
-struct host_user {
-	const char *ns;
-	int64_t created_s;
-};
-
-/* A host with its oldest Ingress. */
+/* A host of Ingresses. */
 struct ingress_claim {
 	const char *name;
 	struct host_user owner;
