@@ -162,6 +162,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/gateway/guards_fields.c \
 	ctrl/gateway/guards_headers.c \
 	ctrl/gateway/guards_verdict.h \
+	ctrl/gateway/host_dates.c \
 	ctrl/gateway/ingresses.c \
 	ctrl/gateway/listeners.c \
 	ctrl/gateway/parents.c \

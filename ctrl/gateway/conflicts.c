@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: finds the hosts and guarded matches of a route whose requests go to an older object.
+ * step: finds the hosts and guarded matches of a route whose requests go to another object.
  *
  * This is only for the status. Nodes use the same functions (shared_hosts.h).
  * [fields: unchecked]
@@ -129,7 +129,8 @@ static struct gateway_claim *add_gateway_host(struct gateway_run *r, const struc
 		.listener_host = l->host,
 		.is_exclusive =
 			!value_is(value_path(l->spec, "allowedRoutes.namespaces.from"), "All"),
-		.listener = { l->parent->row->ns, l->parent->row->created_s },
+		.listener = gateway_date_listener(r, l),
+		.agreed_until_s = r->dates.agreed_until_s,
 	};
 	map_set_u64(&r->gateway_hosts, hash_port_host(l->port, host), claim);
 	return claim;
@@ -223,23 +224,24 @@ static const char *describe_loss(const struct route *route, const struct listene
 {
 	return arena_printf(
 		route->a,
-		"the %sIngress %s/%s serves %s at port %d, without the filters of this route",
-		owner->row->created_s <= route->row->created_s ? "older " : "", owner->row->ns,
-		owner->row->name, host, (int)l->number);
+		"the Ingress %s/%s serves %s at port %d, without the filters of this route",
+		owner->row->ns, owner->row->name, host, (int)l->number);
 }
 
 void gateway_claim_host(struct gateway_run *r, const struct route *route, const struct listener *l,
 			const char *host)
 {
 	struct gateway_claim *claim = l->port->is_shared ? find_nearest(r, l->port, host) : NULL;
+	struct host_user user;
 
 	/* A name belongs to its most specific listener. */
 	if (claim == NULL || strcmp(claim->listener_host, l->host) != 0)
 		return;
 	if (strcmp(claim->name, host) != 0)
 		claim = add_gateway_host(r, l, host);
-	if (claim->route.ns == NULL)
-		claim->route = (struct host_user){ route->row->ns, route->row->created_s };
+	user = gateway_date_host(r, route->row, host);
+	if (claim->route.ns == NULL || user.since_s < claim->route.since_s)
+		claim->route = user;
 }
 
 const char *gateway_check_host(struct gateway_run *r, const struct route *route,

@@ -58,6 +58,7 @@ void gateway_end_run(struct gateway_run *r)
 		map_deinit(maps[i]);
 	for (size_t i = 0; i < GATEWAY_PARTS; i++)
 		buf_deinit(&r->parts[i]);
+	host_ledger_deinit(&r->dates.ledger);
 }
 
 static void plan_statuses(struct gateway_run *r)
@@ -83,6 +84,7 @@ static void plan_gateways(struct gateway_run *r, bool has_secrets)
 	if (has_secrets) {
 		gateway_read_allowances(r);
 		gateway_reserve_ports(r);
+		gateway_read_dates(r);
 	}
 	gateway_read_parents(r);
 	gateway_read_policies(r);

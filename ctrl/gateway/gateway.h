@@ -4,6 +4,7 @@
 #define CTRL_GATEWAY_GATEWAY_H
 
 #include "api/machinery/tripod/gateway_table.h"
+#include "api/machinery/tripod/hosts/host_ledger.h"
 #include "ctrl/controllers.h"
 
 #define GATEWAY_GROUP      "gateway.networking.k8s.io"
@@ -116,6 +117,14 @@ struct budget {
 	bool is_set_aside;
 };
 
+/* Since when namespaces have had their hosts at ports that are shared with Ingress. */
+struct gateway_dates {
+	struct host_ledger ledger;
+	int64_t agreed_until_s; /* Hosts up to this date need no consent. */
+	bool is_stored;
+	bool counts_from_creation; /* This run gives dates to a table without any. */
+};
+
 /* One run. What is not a map or buffer is in the arena. */
 struct gateway_run {
 	struct reconcile *rc;
@@ -152,6 +161,7 @@ struct gateway_run {
 	struct map ingress_hosts;   /* Host -> struct host_owner. */
 	struct map ingresses_below; /* Hash of a wildcard -> the oldest of them that it covers. */
 	struct map gateway_hosts;   /* Hash of a shared port and host -> struct gateway_claim. */
+	struct gateway_dates dates;
 	/* Hash of a host or match of a listener -> row of its oldest route. */
 	struct map first_routes;
 	struct map kept; /* Rows of this controller's objects that are still needed. */
@@ -306,6 +316,17 @@ const char *gateway_check_wildcard(struct gateway_run *r, const struct route *ro
 const char *gateway_claim_matches(struct gateway_run *r, const struct route *route,
 				  const struct value *record);
 
+/* ---- host_dates.c ---- */
+
+/* Call it after gateway_reserve_ports. */
+void gateway_read_dates(struct gateway_run *r);
+/* The date of a route's or listener's namespace for a host. From now on, the host counts as used. */
+struct host_user gateway_date_host(struct gateway_run *r, const struct cache_row *row,
+				   const char *host);
+struct host_user gateway_date_listener(struct gateway_run *r, const struct listener *l);
+/* After all hosts are dated. Returns the name of the Secret for this data; NULL: none is needed. */
+const char *gateway_write_dates(struct gateway_run *r, struct value *ret_data);
+
 /* ---- policies.c ---- */
 
 void gateway_read_policies(struct gateway_run *r);
@@ -340,7 +361,7 @@ bool gateway_plan_table_removal(struct gateway_run *r);
 
 /* ---- service.c, endpoints.c ---- */
 
-/* Adds "shared", "owners" and "sources" to the record of a port, where they apply. */
+/* Adds "shared", "owners", "agreedUntil" and "sources" to the record of a port, where they apply. */
 void gateway_describe_sharing(struct gateway_run *r, const struct gateway *g,
 			      const struct listener_port *port, struct value *record);
 /* Whether its clients can reach HAProxy with the address of a node. */

@@ -116,12 +116,11 @@ static bool check_reference(struct guards *g, const char *reference)
 /* The proxy buffers nothing, and does not count responses. */
 static void read_buffering(struct guards *g, const struct value *v)
 {
-	static const struct guard_field fields[] = { { "maxRequestBodyBytes", GUARD_NUMBER },
-						     { "maxResponseBodyBytes", GUARD_NUMBER },
-						     { "memRequestBodyBytes", GUARD_IGNORED },
-						     { "memResponseBodyBytes", GUARD_IGNORED },
-						     { "retryExpression", GUARD_IGNORED },
-						     { 0 } };
+	static const struct guard_field fields[] = {
+		{ "maxRequestBodyBytes", GUARD_NUMBER },  { "maxResponseBodyBytes", GUARD_NUMBER },
+		{ "memRequestBodyBytes", GUARD_IGNORED }, { "memResponseBodyBytes", GUARD_IGNORED },
+		{ "retryExpression", GUARD_IGNORED },     { 0 }
+	};
 	const int64_t bytes = value_integer(value_get(v, "maxRequestBodyBytes"));
 
 	if (!guards_check_fields(g, v, fields))

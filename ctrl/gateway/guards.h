@@ -41,7 +41,7 @@ struct guards {
 	struct buf steps;
 	size_t middleware_count, rate_count, server_count;
 	bool has_allow_list;
-	int64_t body_bytes; /* The lowest limit for the body of a request; 0 = none. */
+	int64_t body_bytes;  /* The lowest limit for the body of a request; 0 = none. */
 	const char *warning; /* The last one. */
 	struct fault fault;  /* With one, all requests must be refused. */
 };

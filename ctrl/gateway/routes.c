@@ -41,6 +41,20 @@ static struct value intersect_hosts(const struct route *route, const struct list
 	return hosts;
 }
 
+/* Only the dates that differ from the creation of the route. */
+static void add_dates(struct gateway_run *r, const struct route *route, const struct value *hosts,
+		      struct value *item)
+{
+	VALUE_FOR(host, hosts) {
+		const char *name = value_cstr(route->a, host);
+		const int64_t since_s = gateway_date_host(r, route->row, name).since_s;
+
+		if (since_s != route->row->created_s)
+			value_set(route->a, value_need_object(route->a, item, "since"), name,
+				  value_int(since_s));
+	}
+}
+
 static void attach_listener(struct gateway_run *r, struct route *route, struct attachments *to,
 			    struct listener *l, struct value hosts)
 {
@@ -57,6 +71,8 @@ static void attach_listener(struct gateway_run *r, struct route *route, struct a
 	item = value_append(a, &to->served, value_object());
 	value_set_str(a, item, "id", l->id);
 	value_set(a, item, "hosts", hosts);
+	if (l->port->is_shared)
+		add_dates(r, route, &hosts, item);
 	VALUE_FOR(host, &hosts)
 		gateway_check_replacements(r, l, value_cstr(a, host));
 }

@@ -245,10 +245,11 @@ static const char *refuse_sharing(const struct gateway *g, const struct listener
 }
 
 /* What agents need to divide the hosts between the listeners and Ingresses. */
-static struct value describe_owners(struct arena *a, const struct gateway *g,
+static struct value describe_owners(struct gateway_run *r, const struct gateway *g,
 				    const struct listener_port *port)
 {
 	struct value owners = value_object();
+	struct arena *a = r->a;
 
 	for (size_t i = 0; i < g->listener_count; i++) {
 		const struct listener *l = g->listeners[i];
@@ -259,7 +260,7 @@ static struct value describe_owners(struct arena *a, const struct gateway *g,
 			continue;
 		owner = value_need_object(a, &owners, l->host);
 		value_set_str(a, owner, "namespace", l->parent->row->ns);
-		value_set(a, owner, "created", value_int(l->parent->row->created_s));
+		value_set(a, owner, "created", value_int(gateway_date_listener(r, l).since_s));
 		value_set(a, owner, "exclusive", value_bool(!value_is(from, "All")));
 	}
 	return owners;
@@ -303,7 +304,8 @@ void gateway_describe_sharing(struct gateway_run *r, const struct gateway *g,
 	value_set(r->a, record, "shared", value_bool(true));
 	if (value_count(&sources) > 0)
 		value_set(r->a, record, "sources", sources);
-	value_set(r->a, record, "owners", describe_owners(r->a, g, port));
+	value_set(r->a, record, "owners", describe_owners(r, g, port));
+	value_set(r->a, record, "agreedUntil", value_int(r->dates.agreed_until_s));
 }
 
 static bool is_busy_on_all_nodes(struct gateway_run *r, const struct listener_port *port)

@@ -286,6 +286,20 @@ static void plan_allowances(struct gateway_run *r, const struct value *allowance
 		require_success(r->rc->plan, first);
 }
 
+/* Without its first version, the next run would date the hosts of an earlier release anew. */
+static void plan_dates(struct gateway_run *r)
+{
+	const uint32_t first = r->rc->plan->op_count;
+	struct value data;
+	const char *name = gateway_write_dates(r, &data);
+
+	if (name == NULL)
+		return;
+	plan_secret(r, name, data);
+	if (!r->dates.is_stored)
+		require_success(r->rc->plan, first);
+}
+
 static void plan_removals(struct gateway_run *r)
 {
 	const struct cache_row *allowances =
@@ -319,6 +333,7 @@ void gateway_plan_secrets(struct gateway_run *r, const struct value *records)
 	if (value_member_count(records) > 0 || r->copies.count > 0 ||
 	    value_member_count(&allowances) > 0)
 		plan_allowances(r, &allowances);
+	plan_dates(r);
 	plan_group_begin(plan, false);
 	while (map_next(&r->copies, &pos, &name, &data))
 		plan_secret(r, arena_text(r->a, name), *(struct value *)data);

@@ -114,5 +114,6 @@ bool ingress_is_served(struct reconcile *rc, const struct value *ingress)
 	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_INGRESS_CLASS), "",
 						arena_text(rc->arena, ingress_class_name(ingress)));
 
-	return ingress_class_is_ours(ingress_class_name(ingress), row == NULL ? NULL : cache_read(rc->arena, row));
+	return ingress_class_is_ours(ingress_class_name(ingress),
+				     row == NULL ? NULL : cache_read(rc->arena, row));
 }

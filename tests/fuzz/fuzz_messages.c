@@ -10,6 +10,7 @@
 #include "api/client/rest.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/openapi/discovery.h"
+#include "api/machinery/tripod/hosts/host_ledger.h"
 #include "api/machinery/tripod/ingress_service.h"
 #include "api/server/gzip.h"
 #include "api/server/orders/orders.h"
@@ -185,6 +186,7 @@ static void read_watch_event(struct arena *a, struct bytes in)
 static void read_ingress(struct arena *a, struct bytes in)
 {
 	struct ingress_options options;
+	struct host_dates dates;
 	struct value ingress;
 
 	if (!is_ok(codec_json_read(a, type_builtin(K8S_NETWORKING_V1_INGRESS), in, NULL, &ingress)))
@@ -193,6 +195,20 @@ static void read_ingress(struct arena *a, struct bytes in)
 	ASSERT(ingress_service_read(a, &ingress) != NULL); /* It reads only annotations. */
 	for (size_t i = 0; i < options.alias_count; i++)
 		ASSERT(strpbrk(options.aliases[i], " \t\r\n") == NULL);
+	dates = host_dates_read(a, &ingress);
+	host_dates_write(a, &dates, &ingress);
+	ASSERT(host_dates_read(a, &ingress).count == dates.count);
+}
+
+static void read_host_ledger(struct arena *a, struct bytes in)
+{
+	struct host_ledger first = { a }, second = { a };
+
+	host_ledger_read(&first, in, 1);
+	host_ledger_read(&second, host_ledger_write(&first), 1);
+	ASSERT(first.count == second.count);
+	host_ledger_deinit(&first);
+	host_ledger_deinit(&second);
 }
 
 static void read_pem(struct arena *a, struct bytes in)
@@ -324,6 +340,7 @@ static const struct {
 	{ 'l', read_cloud_page },
 	{ 'e', read_watch_event },
 	{ 'i', read_ingress },
+	{ 'h', read_host_ledger },
 	{ 'q', read_pem },
 	{ 't', read_terminal_size },
 	{ 'm', read_master_report },

@@ -305,6 +305,20 @@ static void add_match(struct gateway_maker *m, struct matches *list, struct gate
 	list->count++;
 }
 
+static void note_route(struct gateway_host *host, const struct gateway_route *route,
+		       const struct value *attachment)
+{
+	const struct value *date = value_get(value_get(attachment, "since"), host->name);
+	const int64_t since_s = date != NULL ? value_integer(date) : route->created_s;
+
+	if (host->oldest == NULL)
+		host->oldest = route;
+	if (host->earliest == NULL || since_s < host->since_s) {
+		host->earliest = route;
+		host->since_s = since_s;
+	}
+}
+
 static void attach_route(struct gateway_maker *m, struct matches *list,
 			 const struct gateway_route *route, const struct value *attachment)
 {
@@ -322,8 +336,7 @@ static void attach_route(struct gateway_maker *m, struct matches *list,
 
 			if (host == NULL)
 				continue;
-			if (host->oldest == NULL)
-				host->oldest = route;
+			note_route(host, route, attachment);
 			if (gateway_bypasses_ingress(m, host, route, record))
 				used = gateway_write_rule(m, l, &route->record, &closed);
 			VALUE_FOR(match, value_get(record, "matches"))

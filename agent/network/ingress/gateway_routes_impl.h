@@ -31,8 +31,11 @@ struct gateway_host {
 	size_t number;
 	bool has_patterns;
 	const struct gateway_route *oldest; /* Of its routes; NULL: it has none. */
-	size_t first_match, match_count;    /* In the sorted list of all. */
-	const char *digest;                 /* Of its entries, once they are written. */
+	/* The route with the earliest date, by which it competes with Ingresses. */
+	const struct gateway_route *earliest;
+	int64_t since_s;
+	size_t first_match, match_count; /* In the sorted list of all. */
+	const char *digest;              /* Of its entries, once they are written. */
 };
 
 struct gateway_maker {

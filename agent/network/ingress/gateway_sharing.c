@@ -54,10 +54,10 @@ static const char *name_user(struct arena *a, const struct gateway_host *host)
 	const char *name;
 	char *kind;
 
-	if (host->oldest == NULL)
+	if (host->earliest == NULL)
 		return arena_printf(a, "Gateway %s",
 				    value_get_cstr(a, host->listener->gateway, "name"));
-	kind = arena_text(a, host->oldest->name);
+	kind = arena_text(a, host->earliest->name);
 	name = strsep(&kind, " ");
 	return arena_printf(a, "%s %s", kind ?: "route", name);
 }
@@ -66,18 +66,20 @@ static struct gateway_claim describe_gateway_host(struct arena *a, const struct 
 {
 	const struct gateway_listener *l = host->listener;
 	const struct value *owner = value_get(value_get(l->port->record, "owners"), l->host);
+	const struct value *agreed = value_get(l->port->record, "agreedUntil");
 	struct gateway_claim claim = {
 		.name = host->name,
 		.listener_host = l->host,
 		.is_exclusive = value_true(value_get(owner, "exclusive")),
 		.listener = { value_get_cstr(a, owner, "namespace"),
 			      value_integer(value_get(owner, "created")) },
+		.agreed_until_s = agreed != NULL ? value_integer(agreed) : INT64_MAX,
 	};
 
-	if (host->oldest != NULL) {
-		char *name = arena_text(a, host->oldest->name);
+	if (host->earliest != NULL) {
+		char *name = arena_text(a, host->earliest->name);
 
-		claim.route = (struct host_user){ strsep(&name, "/"), host->oldest->created_s };
+		claim.route = (struct host_user){ strsep(&name, "/"), host->since_s };
 	}
 	return claim;
 }
@@ -139,7 +141,7 @@ static void cede_host(struct gateway_maker *m, const struct gateway_port *port, 
 	map_set(&m->ceded, BYTES_STR(key), (void *)key);
 }
 
-/* An older Ingress with a wildcard keeps the names below it from the namespaces that it excludes. */
+/* An earlier wildcard of an Ingress keeps the names below it from the namespaces without its consent. */
 static void assign_gateway_host(struct gateway_maker *m, const struct gateway_host *host,
 				const struct map *won)
 {

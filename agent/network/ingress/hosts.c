@@ -88,7 +88,10 @@ static struct ingress_host *add_host(struct merger *m, const struct ingress_row 
 {
 	struct ingress_host *host = ARENA_NEW(m->a, struct ingress_host);
 
-	*host = (struct ingress_host){ .name = name, .owner = row, .since_s = host_dates_get(&row->dates, name), .number = m->hosts->count };
+	*host = (struct ingress_host){ .name = name,
+				       .owner = row,
+				       .since_s = host_dates_get(&row->dates, name),
+				       .number = m->hosts->count };
 	map_set(&m->hosts->by_name, BYTES_STR(name), host);
 	m->hosts->items[m->hosts->count++] = host;
 	return host;
@@ -166,8 +169,9 @@ static void claim_hosts(struct merger *m, struct ingress_use *uses, size_t count
 	for (struct ingress_use *use = uses; use < uses + count; use++) {
 		const struct ingress_use *speaker = map_get(&speakers, BYTES_STR(use->name));
 
-		if (speaker == NULL || (speaker->row->namespaces == NULL &&
-					use->row->namespaces != NULL && compare_claims(speaker, use) == 0))
+		if (speaker == NULL ||
+		    (speaker->row->namespaces == NULL && use->row->namespaces != NULL &&
+		     compare_claims(speaker, use) == 0))
 			map_set(&speakers, BYTES_STR(use->name), use);
 	}
 	for (const struct ingress_use *use = uses; use < uses + count; use++) {
@@ -371,10 +375,12 @@ static size_t list_paths(const struct ingress_row *row, struct ingress_use *ret)
 
 	for (size_t i = 0; i < row->path_count && !row->options.canary; i++) {
 		for (size_t j = 0; j <= row->options.alias_count; j++) {
-			const char *name = j == 0 ? row->paths[i].host : row->options.aliases[j - 1];
+			const char *name =
+				j == 0 ? row->paths[i].host : row->options.aliases[j - 1];
 
-			ret[count++] = (struct ingress_use){ row, name, host_dates_get(&row->dates, name),
-							     .number = i, .is_alias = j > 0 };
+			ret[count++] =
+				(struct ingress_use){ row, name, host_dates_get(&row->dates, name),
+						      .number = i, .is_alias = j > 0 };
 		}
 	}
 	return count;

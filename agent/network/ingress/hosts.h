@@ -8,14 +8,14 @@
 struct ingress_host {
 	const char *name;                  /* "a.example", "*.b.example"; "*" = any other. */
 	const struct ingress_row *owner;   /* The Ingress that decides who shares it. */
-	int64_t since_s; /* The date of the owner. */
+	int64_t since_s;                   /* The date of the owner. */
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
 	/* The Ingress whose default backend applies; NULL = none. */
 	const struct ingress_row *fallback;
-	bool has_tls;           /* Its owner, one that counts as it, or kube-system has TLS for it. */
-	size_t patterns;        /* Its rules that need regular expressions. */
-	size_t number;          /* In the order of age. */
-	unsigned guests;        /* Other namespaces with rules for it. */
+	bool has_tls;    /* Its owner, one that counts as it, or kube-system has TLS for it. */
+	size_t patterns; /* Its rules that need regular expressions. */
+	size_t number;   /* In the order of age. */
+	unsigned guests; /* Other namespaces with rules for it. */
 	size_t backtracking[2]; /* Expressions of this kind: of its owner, and of all guests. */
 };
 

@@ -174,9 +174,10 @@ static void add_certificate(struct certificates *c, const struct ingress_row *ro
 		return;
 	if (rival != NULL && rival != row &&
 	    (used == NULL || !bytes_eq(used->content, file->content)))
-		ingress_problems_add(c->problems, row, "RuleConflict",
-				     "the certificate for %s is ignored: the older Ingress %s decides",
-				     name, (const char *)rival->key.data);
+		ingress_problems_add(
+			c->problems, row, "RuleConflict",
+			"the certificate for %s is ignored: the older Ingress %s decides", name,
+			(const char *)rival->key.data);
 	if (rival != NULL || !ingress_host_is_valid(name) || is_worse_than_issued(c, secret, name))
 		return;
 	chosen = choose_file(c, row, secret, name);
@@ -203,15 +204,15 @@ static void add_listed(struct certificates *c, const struct ingress_row *const *
 
 				ARRAY_GROW(uses, use_count, cap);
 				uses[use_count++] = (struct ingress_use){
-					row, name, host_dates_get_certificate(&row->dates, name),
-					j
+					row, name, host_dates_get_certificate(&row->dates, name), j
 				};
 			}
 		}
 	}
 	ingress_uses_sort(uses, use_count);
 	for (size_t i = 0; i < use_count; i++)
-		add_certificate(c, uses[i].row, uses[i].row->tls[uses[i].number].secret, uses[i].name);
+		add_certificate(c, uses[i].row, uses[i].row->tls[uses[i].number].secret,
+				uses[i].name);
 }
 
 /*

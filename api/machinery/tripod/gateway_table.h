@@ -7,6 +7,7 @@
  *   name after tripod-gateway-  entries           content
  *   ports-UID                   gateway           the record of one Gateway
  *   routes-0 to routes-31       routes            one record in each line, placed by the route's uid
+ *   hosts                       hosts, agreedUntil  only for the controller (ctrl/gateway/host_dates.c)
  *   identity-UID                tls.crt, tls.key  a copy from the Secret with this uid
  *   ca-UID                      ca.crt            a copy from the ConfigMap or Secret with this uid
  *
@@ -14,14 +15,17 @@
  *
  *   Gateway   name, identity: SECRET, ports: [port]
  *   port      port, proxyPort, clients: [SECRET], anyClient, shared, sources: [CIDR],
- *             owners: {HOST: {namespace, created, exclusive}}, listeners: [listener]
+ *             owners: {HOST: {namespace, created, exclusive}}, agreedUntil, listeners: [listener]
  *   listener  id, host, protocol: http | https | tls | passthrough | tcp, certificates: [SECRET],
  *             acmeNamespace, acme, redirect
- *   route     name, created, grpc, listeners: [{id, hosts}], rules: [rule]
+ *   route     name, created, grpc, listeners: [{id, hosts, since: {HOST: date}}], rules: [rule]
  *   rule      matches, filters, timeout (ms), backends: [backend], guarded, session
  *   guarded   steps, filters, backends: [backend]
  *   session   name, lifetime (s), permanent
  *   backend   weight, namespace, name, port, h2, filters, tls: {hostname, system, authorities: [SECRET]}
+ *
+ * At a shared port, `created` of an owner and `since` are the dates by which hosts compete with Ingresses. A host
+ * without `since` has the route's `created`.
  *
  * Matches and filters have the form of HTTPRoute, also for other kinds. A gRPC method without a
  * service is the match's `suffix`. An invalid backend has no `name`.

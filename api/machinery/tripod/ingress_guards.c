@@ -238,7 +238,8 @@ const char *ingress_option_foreign(struct ingress_reader *r, const struct member
 		return read_priority(r, value_cstr(r->a, &annotation->value));
 	if (is_listed(member_key(annotation), body_sizes, ARRAY_SIZE(body_sizes)))
 		return ingress_option_body_size(
-			r, arena_text(r->a, bytes_trim(value_bytes(&annotation->value), BLANKS)), "");
+			r, arena_text(r->a, bytes_trim(value_bytes(&annotation->value), BLANKS)),
+			"");
 	if (guard == INGRESS_GUARD_NONE)
 		return judge_effect(member_key(annotation));
 	if (guard == INGRESS_GUARD_MIDDLEWARES)

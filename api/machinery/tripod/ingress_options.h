@@ -48,7 +48,7 @@ struct ingress_clients {
 	bool pass;        /* Pods get the certificate. */
 	const char *page; /* Where clients without a certificate are sent; NULL = nowhere. */
 	const char *name; /* "CN=" and a regular expression; NULL = any. */
-	int depth; /* The most intermediate CAs in a client's chain; 0 = any number. */
+	int depth;        /* The most intermediate CAs in a client's chain; 0 = any number. */
 };
 
 /* Everything is in the arena passed to ingress_options_read. */

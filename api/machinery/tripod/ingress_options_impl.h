@@ -10,7 +10,7 @@ struct ingress_reader {
 	const struct value *ingress;
 	struct ingress_options *o;
 	const char *invalid_alias; /* The last one; NULL = none. */
-	int64_t body_bytes; /* The lowest limit for the body of a request; 0 = none. */
+	int64_t body_bytes;        /* The lowest limit for the body of a request; 0 = none. */
 };
 
 struct ingress_annotation {

@@ -110,9 +110,10 @@ static struct err *report_objection(struct admission *ad, const struct host_ruli
 					"after its last Ingress there has gone",
 					ruling->host, HOST_HOLD_S / 60);
 	case HOST_NEEDS_NEW_DATE:
-		return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-				  "another Ingress with the host %s has only just changed; try again",
-				  ruling->host);
+		return status_new(
+			ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
+			"another Ingress with the host %s has only just changed; try again",
+			ruling->host);
 	case HOST_NO_OBJECTION:
 		break;
 	}

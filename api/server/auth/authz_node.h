@@ -44,8 +44,7 @@ struct host_dates node_graph_date_hosts(struct node_graph *g, struct arena *a,
 					const struct host_write *w);
 /* host_owners_judge for the Ingresses of the graph, which are those of *ret_revision or newer. Any thread. */
 struct host_ruling node_graph_judge_hosts(struct node_graph *g, struct arena *a,
-					  const struct host_write *w,
-					  int64_t *ret_revision);
+					  const struct host_write *w, int64_t *ret_revision);
 /* Likewise host_owners_find_usurper. */
 const char *node_graph_find_usurper(struct node_graph *g, struct arena *a,
 				    const struct value *ingress_class);

@@ -689,9 +689,9 @@ static void put_with_clients(struct fixture *f, const char *name, int year, cons
 	struct arena *a = &f->world.arena;
 	struct value v = proxy_world_json(
 		a, arena_printf(a,
-				"{'metadata':{'namespace':'n','name':'%s','creationTimestamp':'%d-01-01T00:00:00Z',"
-				"'annotations':{'" INGRESS_ANNOTATIONS "auth-tls-secret':'%s'}},"
-				"'spec':{%s}}",
+				"{'metadata':{'namespace':'n','name':'%s','creationTimestamp':'%d-"
+				"01-01T00:00:00Z','annotations':{'" INGRESS_ANNOTATIONS
+				"auth-tls-secret':'%s'}},'spec':{%s}}",
 				name, year, secret, spec));
 
 	ingress_rows_put(&f->rows, &v);

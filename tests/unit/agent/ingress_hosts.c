@@ -13,7 +13,7 @@
 #define CANARY             NGINX("canary", "true")
 #define CLIENTS            NGINX("auth-tls-secret", "ca")
 #define ONLY(list)         "'" INGRESS_HOST_NAMESPACES "':'" list "'"
-#define SINCE(list) "'" INGRESS_HOSTS_SINCE "':'" list "'"
+#define SINCE(list)        "'" INGRESS_HOSTS_SINCE "':'" list "'"
 #define PRIORITY(n)        "'" INGRESS_TRAEFIK "router.priority':'" #n "'"
 #define CHALLENGE          "/.well-known/acme-challenge/t"
 
@@ -47,7 +47,8 @@ static struct value make_object(struct arena *a, const struct object *o, size_t 
 			a,
 			"{'metadata':{'namespace':'%s','name':'i%zu','creationTimestamp':'%s','"
 			"annotations':{%s}},'spec':{%s'ingressClassName':'tripod','rules':[%s]}}",
-			o->ns, age, arena_time_text(a, (int64_t)age * 1000), o->annotations, fallback, rules));
+			o->ns, age, arena_time_text(a, (int64_t)age * 1000), o->annotations,
+			fallback, rules));
 }
 
 static void put_object(struct ingress_rows *rows, struct arena *a, const struct object *o,
@@ -177,13 +178,17 @@ static const struct {
 	    { "c", "h", "/a", CANARY } },
 	  "h: b/a/b/ a/a/+c" },
 	{ "a replaced owner keeps its host and its rule",
-	  { { "c", "g", "/", "" }, { "b", "h", "/ /b", ONLY("") }, { "a", "h", "/", SINCE("h=0") } },
+	  { { "c", "g", "/", "" },
+	    { "b", "h", "/ /b", ONLY("") },
+	    { "a", "h", "/", SINCE("h=0") } },
 	  "h: b/b/ a/; g: c/; !b" },
 	{ "an older Ingress that adds the host is a guest",
 	  { { "b", "h", "/", SINCE("h=9") }, { "a", "h", "/", "" } },
 	  "h: a/; !b" },
 	{ "any Ingress with the owner's date can exclude",
-	  { { "a", "h", "/a", "" }, { "b", "h", "/b", "" }, { "a", "h", "/c", ONLY("") "," SINCE("h=0") } },
+	  { { "a", "h", "/a", "" },
+	    { "b", "h", "/b", "" },
+	    { "a", "h", "/c", ONLY("") "," SINCE("h=0") } },
 	  "h: a/c/ a/a/; !b" },
 	{ "others are excluded",
 	  { { "a", "h", "/a", ONLY("") }, { "b", "h", "/b", "" } },
@@ -394,12 +399,8 @@ TEST(ingress_hosts, those_with_tls_are_redirected)
 		{ { { "a", "h", "/", "" }, { "a", "i", "/", NGINX("server-alias", "k") } },
 		  "'i'",
 		  "i/ k/ " },
-		{ { { "a", "h", "/", REDIRECT("false") }, { "a", "h", "/b", "" } },
-		  "",
-		  "h/b/ " },
-		{ { { "a", "h", "/", REDIRECT("no") }, { "a", "h", "/b", "" } },
-		  "",
-		  "h/b/ h/ " },
+		{ { { "a", "h", "/", REDIRECT("false") }, { "a", "h", "/b", "" } }, "", "h/b/ " },
+		{ { { "a", "h", "/", REDIRECT("no") }, { "a", "h", "/b", "" } }, "", "h/b/ h/ " },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

@@ -16,7 +16,7 @@
 #define ELSEWHERE        OURS RULE("other.example", "/")
 #define WILDCARD         OURS RULE("*.test", "/")
 #define SHARES(list)     INGRESS_HOST_NAMESPACES ": '" list "'"
-#define SINCE(list) INGRESS_HOSTS_SINCE ": '" list "'"
+#define SINCE(list)      INGRESS_HOSTS_SINCE ": '" list "'"
 #define ALIAS(list)      INGRESS_ANNOTATIONS "server-alias: '" list "'"
 
 #define NOW_S 9
@@ -34,11 +34,11 @@ static struct value *make_ingress(struct arena *a, const struct object *o)
 
 	if (o == NULL)
 		return v;
-	*v = *table_parse(
-		a, arena_printf(a,
-				"{metadata: {namespace: %s, name: i%d, annotations: {%s}, "
-				"creationTimestamp: '1970-01-01T00:00:0%dZ'}, spec: {%s}}",
-				o->ns, o->second, o->annotations ?: "", o->second, o->spec));
+	*v = *table_parse(a,
+			  arena_printf(a,
+				       "{metadata: {namespace: %s, name: i%d, annotations: {%s}, "
+				       "creationTimestamp: '1970-01-01T00:00:0%dZ'}, spec: {%s}}",
+				       o->ns, o->second, o->annotations ?: "", o->second, o->spec));
 	return v;
 }
 
@@ -287,7 +287,8 @@ static const struct {
 	{ "a guest of the same second",
 	  { { { "shop", 1, SHOP, SHARES("b") } }, { { "b", 1, LOGIN }, "shop.test=2" } } },
 	{ "a wildcard certificate is added",
-	  { { { "b", 0, ELSEWHERE } }, { { "b", 0, ELSEWHERE ", " TLS("*.test") }, "tls:*.test=9" } } },
+	  { { { "b", 0, ELSEWHERE } },
+	    { { "b", 0, ELSEWHERE ", " TLS("*.test") }, "tls:*.test=9" } } },
 	{ "the owner is replaced",
 	  { { { "shop", 1, SHOP, SHARES("b") } },
 	    { { "b", 2, LOGIN, SHARES("") } },
@@ -307,7 +308,8 @@ static const struct {
 	    { { "b", 2, LOGIN }, "held", LATER - 1 },
 	    { { "b", 2, WILDCARD }, "held", LATER - 1 },
 	    { { "b", 2, LOGIN }, "", LATER } } },
-	{ "a wildcard is held", { { { "a", 1, WILDCARD } }, { { "a", 1 } }, { { "b", 2, SHOP }, "held" } } },
+	{ "a wildcard is held",
+	  { { { "a", 1, WILDCARD } }, { { "a", 1 } }, { { "b", 2, SHOP }, "held" } } },
 	{ "a host moves",
 	  { { { "shop", 1, SHOP } },
 	    { { "shop", 1 } },
@@ -348,11 +350,13 @@ TEST(host_owners, dates_and_holds_outlast_ingresses)
 		struct map stored = { 0 };
 		scoped_arena a = { 0 };
 
-		for (size_t k = 0; k < ARRAY_SIZE(stories[i].steps) && steps[k].written.ns != NULL; k++) {
+		for (size_t k = 0; k < ARRAY_SIZE(stories[i].steps) && steps[k].written.ns != NULL;
+		     k++) {
 			const char *got = take_step(&owners, &a, &stored, &w, &steps[k]);
 
 			if (strcmp(got, steps[k].want ?: "") != 0)
-				test_fail(__FILE__, __LINE__, "%s, %zu: %s", stories[i].title, k, got);
+				test_fail(__FILE__, __LINE__, "%s, %zu: %s", stories[i].title, k,
+					  got);
 		}
 		map_deinit(&stored);
 		host_owners_clear(&owners, BYTES_STR(""));

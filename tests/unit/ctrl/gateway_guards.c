@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Guards that cannot be updated or enforced, and what they cost other namespaces. */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/timestamp.h"
 #include "base/limits.h"
 #include "tests/unit/ctrl/gateway_fixture.h"
 
@@ -512,4 +513,86 @@ TEST(gateway, a_route_reports_losses_by_wildcards_and_default_backends)
 		CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), cases[i].faults);
 		fixture_end(&f);
 	}
+}
+
+/* The fixture's clock is its revision. */
+static void pass_seconds(struct fixture *f, int64_t seconds)
+{
+	fixture_settle(f);
+	f->revision += seconds;
+}
+
+/* An Ingress of another namespace than the route's, which lists no namespaces. */
+static void put_rival(struct fixture *f, const char *host)
+{
+	fixture_put(f, KIND_INGRESS, "b", "i",
+		    arena_printf(&f->a,
+				 "metadata: {creationTimestamp: '%s'}\n"
+				 "spec: {ingressClassName: tripod, rules: [{host: '%s'}]}",
+				 arena_time_text(&f->a, f->revision * 1000), host));
+	pass_seconds(f, 10);
+}
+
+static const char *put_old_route(struct fixture *f, const char *host)
+{
+	const char *faults;
+
+	put_open_route(f, "a", "r", host, "a");
+	faults = fixture_faults(f, KIND_HTTP_ROUTE, "r", "parents");
+	pass_seconds(f, 10);
+	return faults;
+}
+
+static void delete_old_route(struct fixture *f, int64_t seconds)
+{
+	fixture_store(f, KIND_HTTP_ROUTE, "a", "r", BYTES(NULL, 0));
+	pass_seconds(f, seconds);
+}
+
+TEST(gateway, a_host_counts_from_its_first_use_at_a_shared_port)
+{
+	struct fixture f;
+
+	begin_guards(&f);
+	share_port(&f, 80);
+	CHECK_STR(put_old_route(&f, "own.test"), "");
+	put_rival(&f, "h.test");
+	CHECK_STR(put_old_route(&f, "h.test"), lost);
+	put_rival(&f, "*.test");
+	CHECK_STR(put_old_route(&f, "below.test"), lost);
+	CHECK_STR(put_old_route(&f, "own.test"), "");
+	delete_old_route(&f, HOST_HOLD_S - 10);
+	CHECK_STR(put_old_route(&f, "own.test"), "");
+	delete_old_route(&f, HOST_HOLD_S);
+	CHECK_STR(put_old_route(&f, "own.test"), lost);
+	fixture_end(&f);
+}
+
+TEST(gateway, hosts_of_a_table_without_dates_stay_as_they_are)
+{
+	static const char ports[] =
+		"{\"ports\":[{\"port\":80,\"proxyPort\":61000,\"shared\":true}]}";
+	scoped_buf text = { 0 };
+	struct fixture f;
+
+	begin_guards(&f);
+	put_rival(&f, "*.test");
+	json_write_base64(&text, BYTES_STR(ports));
+	fixture_put(&f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, "tripod-gateway-ports-a-g",
+		    arena_printf(&f.a, "{type: " GATEWAY_TABLE_TYPE ", data: {gateway: %.*s}}",
+				 BYTES_ARGS(buf_bytes(&text))));
+	share_port(&f, 80);
+	fixture_put(
+		&f, KIND_HTTP_ROUTE, "a", "newer",
+		arena_printf(
+			&f.a,
+			"metadata: {creationTimestamp: '%s'}\n"
+			"spec: {parentRefs: [{name: g}], hostnames: [agreed.test], rules: [{" WEB
+			"}]}",
+			arena_time_text(&f.a, f.revision * 1000)));
+	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "newer", "parents"), "");
+	pass_seconds(&f, 10);
+	CHECK_STR(put_old_route(&f, "later.test"), lost);
+	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "newer", "parents"), "");
+	fixture_end(&f);
 }

@@ -78,7 +78,8 @@ void host_dates_write(struct arena *a, const struct host_dates *d, struct value 
 			   (long long)d->items[i].since_s);
 	value_remove(&annotations, INGRESS_HOSTS_SINCE);
 	if (d->count > 0)
-		value_set_str(a, &annotations, INGRESS_HOSTS_SINCE, arena_text(a, buf_bytes(&text)));
+		value_set_str(a, &annotations, INGRESS_HOSTS_SINCE,
+			      arena_text(a, buf_bytes(&text)));
 	value_sort(&annotations);
 	value_set(a, meta, "annotations", annotations);
 }

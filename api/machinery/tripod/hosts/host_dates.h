@@ -13,6 +13,9 @@
 /* Precedes a wildcard of `tls` in a name. Rules without a host have the name "*". */
 #define HOST_CERTIFICATE "tls:"
 
+/* Its wildcards are for all namespaces, unless it lists some. */
+#define HOST_ADMINISTRATORS "kube-system"
+
 struct host_date {
 	const char *name;
 	int64_t since_s;

@@ -24,8 +24,7 @@
 #include "base/list.h"
 #include "base/stable_hash.h"
 
-#define ADMINISTRATORS "kube-system"
-#define BELOW          "below " /* A prefix of names in the index that are no hosts. */
+#define BELOW "below " /* A prefix of names in the index that are no hosts. */
 /* Of the holds in one shard, and of those of one namespace there. */
 #define HOLDS_BYTES           ((size_t)64 * 1024)
 #define HOLDS_NAMESPACE_BYTES ((size_t)4 * 1024)
@@ -259,10 +258,10 @@ void host_owners_clear(struct host_owners *o, struct bytes prefix)
 /* ---- the holders of a name ---- */
 
 struct holders {
-	struct host_user owner;     /* Zeroed: there are none. */
-	const struct use *speaker;  /* Of the owner's Ingress that gives consent; NULL = none. */
-	bool has_writer; /* Its namespace is among them, */
-	int64_t writer_since_s; /* with this date. */
+	struct host_user owner;    /* Zeroed: there are none. */
+	const struct use *speaker; /* Of the owner's Ingress that gives consent; NULL = none. */
+	bool has_writer;           /* Its namespace is among them, */
+	int64_t writer_since_s;    /* with this date. */
 };
 
 struct hearing {
@@ -513,7 +512,7 @@ static bool check_above(struct hearing *h, const char *host)
 	const char *wildcard = make_wildcard(h->a, host);
 	const struct holders *holders = find_holders(h, wildcard);
 
-	if (holders->owner.ns != NULL && strcmp(holders->owner.ns, ADMINISTRATORS) == 0 &&
+	if (holders->owner.ns != NULL && strcmp(holders->owner.ns, HOST_ADMINISTRATORS) == 0 &&
 	    get_namespaces(h, holders) == NULL)
 		return true;
 	return strcmp(wildcard, "*") == 0 || check_consent(h, wildcard);
@@ -525,7 +524,7 @@ static bool check_below(struct hearing *h, const char *wildcard)
 	const char *text = arena_printf(h->a, BELOW "%s", wildcard);
 	const struct name *below = map_get(&h->o->names, BYTES_STR(text));
 
-	if (strcmp(h->writer.ns, ADMINISTRATORS) == 0)
+	if (strcmp(h->writer.ns, HOST_ADMINISTRATORS) == 0)
 		return true;
 	if (!h->has_held_below)
 		index_holds_by_wildcard(h);
@@ -548,8 +547,7 @@ static bool check_name(struct hearing *h, const char *name)
 		return true;
 	if (holders->owner.ns == NULL)
 		return name[0] == '*' ? check_below(h, name) : check_above(h, name);
-	if (holders->has_writer &&
-	    get_namespaces(h, holders) == NULL)
+	if (holders->has_writer && get_namespaces(h, holders) == NULL)
 		return true;
 	return check_consent(h, name);
 }
@@ -643,7 +641,8 @@ const char *host_owners_find_usurper(const struct host_owners *o, struct arena *
 	if (!ingress_class_is_ours(BYTES_STR(name), ingress_class) || is_served(o, BYTES_STR(name)))
 		return NULL;
 	MAP_FOR(const struct user, user, &o->ingresses)
-		if (usurper == NULL && bytes_eq_str(user->ingress_class, name) && !may_join(&h, user))
+		if (usurper == NULL && bytes_eq_str(user->ingress_class, name) &&
+		    !may_join(&h, user))
 			usurper = arena_strdup(a, user->id);
 	end_hearing(&h);
 	return usurper;

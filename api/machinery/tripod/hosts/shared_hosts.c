@@ -2,9 +2,9 @@
 /*
  * step: a host belongs to Ingresses or to routes with all its paths, so that neither can bypass the guards of the other.
  *
- * The more specific name decides. Of equal names the older object gets the host, as among Ingresses. A listener without
- * routes leaves its name to an Ingress with the same name. Either side can reserve its names against newer objects
- * of other namespaces: a listener by allowedRoutes, an Ingress by tripod.io/host-namespaces.
+ * The more specific name decides. Of equal names the earlier date gets the host, as among Ingresses. A listener without
+ * routes leaves its name to an Ingress with the same name. Either side keeps names from later claims of other
+ * namespaces: a listener unless its allowedRoutes admit all, a wildcard of an Ingress unless it gives consent.
  */
 #include "api/machinery/tripod/hosts/shared_hosts.h"
 
@@ -47,9 +47,18 @@ bool shared_host_excludes(const struct ingress_claim *ingress, const char *ns)
 	       !ingress_namespaces_have(ingress->namespaces, ns);
 }
 
+static bool needs_consent(const struct ingress_claim *wildcard, const struct gateway_claim *below)
+{
+	const struct host_user *user = get_user(below);
+
+	if (wildcard->namespaces != NULL)
+		return shared_host_excludes(wildcard, user->ns);
+	return user->since_s > below->agreed_until_s && strcmp(wildcard->owner.ns, user->ns) != 0 &&
+	       strcmp(wildcard->owner.ns, HOST_ADMINISTRATORS) != 0;
+}
+
 bool shared_host_is_kept(const struct ingress_claim *wildcard, const struct gateway_claim *below)
 {
-	return strcmp(wildcard->name, "*") != 0 &&
-	       shared_host_excludes(wildcard, get_user(below)->ns) &&
+	return strcmp(wildcard->name, "*") != 0 && needs_consent(wildcard, below) &&
 	       is_older(wildcard, get_user(below));
 }

@@ -12,7 +12,7 @@
 struct ingress_claim {
 	const char *name;
 	struct host_user owner;
-	const char *namespaces; /* For ingress_namespaces_have; NULL: it excludes none. */
+	const char *namespaces; /* For ingress_namespaces_have; NULL: it lists none. */
 };
 
 /* The hostname of a listener or of its routes. */
@@ -20,7 +20,8 @@ struct gateway_claim {
 	const char *name, *listener_host;
 	bool is_exclusive; /* The listener does not admit all namespaces. */
 	struct host_user listener;
-	struct host_user route; /* The oldest; zeroed if there is none. */
+	struct host_user route; /* That with the earliest date; zeroed if there is none. */
+	int64_t agreed_until_s; /* Up to this date, a name below a wildcard needs no consent. */
 };
 
 enum host_verdict {
