@@ -335,7 +335,7 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 	ingress_acme_deinit(&acme);
 	/* In a trial, closed Ingresses hide their problems. */
 	if (i->search.state == INGRESS_SEARCH_NONE)
-		ingress_reports_update(&i->reports, &problems);
+		ingress_reports_update(&i->reports, i->config.services, &problems);
 	ingress_problems_deinit(&problems);
 }
 

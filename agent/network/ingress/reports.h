@@ -5,6 +5,7 @@
 
 #include "agent/network/ingress/problems.h"
 #include "api/client/events.h"
+#include "edge/services/services.h"
 
 /* The reason of a problem that other nodes may not have. */
 #define INGRESS_REFUSED_REASON "RefusedByProxy"
@@ -19,7 +20,8 @@ struct ingress_reports {
 	struct map reported;      /* By hash. */
 };
 /* problems: all that exist now. */
-void ingress_reports_update(struct ingress_reports *r, const struct ingress_problems *problems);
+void ingress_reports_update(struct ingress_reports *r, const struct services *services,
+			    const struct ingress_problems *problems);
 void ingress_reports_deinit(struct ingress_reports *r);
 
 #endif
