@@ -4,6 +4,7 @@
 
 #include "store/database/database_sql.h"
 #include "store/state_impl.h"
+#include "store/timeline_erasure.h"
 #include "tests/unit/store/state_fixture.h"
 
 static struct fixture f;
@@ -134,6 +135,14 @@ TEST(database_pace, requests_for_space_end_the_deferral)
 	CHECK(is_committed_after(1000));
 	f.state->config.quota_bytes = 2 * state_used_bytes(f.state);
 	compact_automatically(4);
+	CHECK(is_committed_after(1000));
+	fixture_close(&f);
+}
+
+TEST(database_pace, an_erasure_is_not_deferred)
+{
+	open_deferring();
+	do_put(&f, TIMELINE_ERASURE_KEY, "k");
 	CHECK(is_committed_after(1000));
 	fixture_close(&f);
 }
