@@ -41,7 +41,7 @@ void former_grants_add(struct former_grants *f, const struct user *u, const stru
 	struct rbac_object *o = rbac_object_parse(store_kv_key(kv), store_kv_value(kv));
 	struct grant_version *v;
 
-	if (o == NULL || (!o->is_role && rbac_binding_match(o, u) == RBAC_NO_MATCH)) {
+	if (o == NULL || (!o->is_role && !rbac_binding_has_user(o, u))) {
 		rbac_object_unref(o);
 		return;
 	}
@@ -117,8 +117,6 @@ static void add_binding(struct inquiry *x, const struct rbac_object *b, struct p
 
 	if (b->ns[0] != '\0')
 		bound.from = max(bound.from, x->q->namespace_since);
-	if (x->q->groups_since > bound.from && rbac_binding_match(b, x->q->user) != RBAC_BY_NAME)
-		bound.from = x->q->groups_since;
 	for (size_t i = 0; i < allowing->count && x->granted.count < PERIODS_MAX; i++)
 		add_period(x, &x->granted,
 			   (struct period){ max(bound.from, allowing->items[i].from),

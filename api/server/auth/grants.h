@@ -34,7 +34,6 @@ struct grant_question {
 	int64_t (*read_revision)(void *data, const char *key);
 	void *data;
 	int64_t namespace_since; /* RoleBindings count from this revision on. */
-	int64_t groups_since;    /* And bindings to the user's groups from this one. */
 };
 /* GRANT_NEVER: RBAC does not give the right now. */
 int64_t grants_find_start(const struct grant_question *q);

@@ -7,9 +7,12 @@
  */
 #include "api/server/auth/past_rights.h"
 
+#include <stdio.h>
+
 #include "api/machinery/storage_keys.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/grants.h"
+#include "api/server/credentials/records.h"
 #include "api/server/login/login.h"
 #include "api/server/state/state_call.h"
 #include "store/timeline_erasure.h"
@@ -52,14 +55,79 @@ bool rights_are_unlimited(const struct api_request *r)
 	return decision == DECISION_ALLOW;
 }
 
-/* Bindings may be older than the ServiceAccount that has their subject's name now. */
-static int64_t find_account_start(const struct api_request *r, struct arena *a)
+static bool has_groups_of(const Tripod__V1__Credential *c, const struct user *u)
 {
-	const char *ns, *name;
+	const struct user holder = { .groups = (const char *const *)c->group,
+				     .group_count = c->n_group };
 
-	if (!user_is_service_account(a, r->user.name, &ns, &name))
+	for (size_t i = 0; i < u->group_count; i++)
+		if (strcmp(u->groups[i], "system:authenticated") != 0 &&
+		    !user_in_group(&holder, u->groups[i]))
+			return false;
+	return true;
+}
+
+/* When the certificate of this record was issued, if it gives the user's identity; else GRANT_NEVER. */
+static int64_t read_issue(const struct api_request *r, const struct store_kv *record)
+{
+	const struct bytes packed = store_kv_value(record);
+	const Tripod__V1__Credential *c;
+	struct credential checked;
+	scoped_arena a = { 0 };
+
+	/* Most records are those of others, and need not be decoded. */
+	if (memmem(packed.data, packed.len, r->user.name, strlen(r->user.name)) == NULL)
+		return GRANT_NEVER;
+	c = credential_unpack(&a, packed);
+	if (c == NULL || c->kind != CREDENTIAL_KIND(CERTIFICATE) ||
+	    strcmp(c->user, r->user.name) != 0 || !has_groups_of(c, &r->user))
+		return GRANT_NEVER;
+	checked = (struct credential){ .user = c->user, .issued_s = c->issued_s };
+	snprintf(checked.id, sizeof(checked.id), "%s", c->id);
+	if (credential_is_revoked(api_store(r->server), &checked))
+		return GRANT_NEVER;
+	return c->recorded_s != 0 ? record->create_revision : 0;
+}
+
+/* The oldest certificate counts, so that a renewal loses nothing. 0: its issue was not recorded. */
+static int64_t find_first_certificate(const struct api_request *r, struct arena *a)
+{
+	char first[] = KNOWN_CREDENTIALS_PREFIX, end[] = KNOWN_CREDENTIALS_PREFIX;
+	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
+	struct store_range_result found = { 0 };
+	int64_t start = GRANT_NEVER;
+
+	end[strlen(end) - 1]++;
+	range.key = (ProtobufCBinaryData){ strlen(first), (uint8_t *)first };
+	range.range_end = (ProtobufCBinaryData){ strlen(end), (uint8_t *)end };
+	store_range_now(api_store(r->server), &range, a, &found);
+	for (size_t i = 0; i < found.kv_count; i++) {
+		start = min(start, read_issue(r, found.kvs[i]));
+		store_kv_unref(found.kvs[i]);
+	}
+	return start == GRANT_NEVER && found.err == NULL ? 0 : start;
+}
+
+static bool is_exempt(const struct api_request *r)
+{
+	return auth_of(r->server) == NULL || user_node_name(&r->user) != NULL ||
+	       rights_are_unlimited(r);
+}
+
+int64_t rights_find_user_start(const struct api_request *r)
+{
+	const struct value *id = value_at(value_get(&r->user.extra, CREDENTIAL_ID_EXTRA), 0);
+	const char *ns, *name;
+	scoped_arena a = { 0 };
+
+	if (is_exempt(r))
 		return 0;
-	return read_creation(r->server, arena_printf(a, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name));
+	if (bytes_has_prefix(value_bytes(id), BYTES_STR("X509SHA256=")))
+		return find_first_certificate(r, &a);
+	if (user_is_service_account(&a, r->user.name, &ns, &name))
+		return read_creation(r->server,
+				     arena_printf(&a, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name));
+	return 0;
 }
 
 static int64_t find_webhook_start(const struct api_request *r, struct attributes at,
@@ -87,8 +155,7 @@ int64_t rights_find_start(const struct api_request *r, struct attributes at,
 	scoped_arena a = { 0 };
 	int64_t start;
 
-	if (auth_of(r->server) == NULL || user_node_name(&r->user) != NULL ||
-	    rights_are_unlimited(r))
+	if (is_exempt(r))
 		return 0;
 	if (at.ns[0] != '\0')
 		q.namespace_since =
@@ -96,9 +163,7 @@ int64_t rights_find_start(const struct api_request *r, struct attributes at,
 	q.present = rbac = auth_rbac(auth_of(r->server));
 	start = grants_find_start(&q);
 	rbac_snapshot_unref(rbac);
-	if (start == GRANT_NEVER)
-		start = find_webhook_start(r, at, q.namespace_since, oldest);
-	return max(start, find_account_start(r, &a));
+	return start != GRANT_NEVER ? start : find_webhook_start(r, at, q.namespace_since, oldest);
 }
 
 struct err *rights_check_revision(const struct api_request *r, int64_t revision)
@@ -110,10 +175,12 @@ struct err *rights_check_revision(const struct api_request *r, int64_t revision)
 				  "too old resource version: %lld is older than the last erasure "
 				  "of an object's past",
 				  (long long)revision);
-	if (revision >= rights_find_start(r, state_authorized_attributes(r, &a), NULL, revision))
+	if (revision >= rights_find_user_start(r) &&
+	    revision >= rights_find_start(r, state_authorized_attributes(r, &a), NULL, revision))
 		return NULL;
-	return status_new(ERR_COMPACTED, 410, "Expired", 0,
-			  "too old resource version: %lld is older than the role or binding that "
-			  "allows this request",
-			  (long long)revision);
+	return status_new(
+		ERR_COMPACTED, 410, "Expired", 0,
+		"too old resource version: %lld is older than the user, role or binding of "
+		"this request",
+		(long long)revision);
 }

@@ -13,7 +13,12 @@ struct former_grants;
  */
 bool rights_are_unlimited(const struct api_request *r);
 /*
- * The first revision whose state the user may read, with a right for `at` that authorization has
+ * Since when the user exists, as far as the cluster knows; else 0. A binding may be older: it may name a
+ * group, or have been meant for an earlier user of that name.
+ */
+int64_t rights_find_user_start(const struct api_request *r);
+/*
+ * Since when the user's name and groups have had the right for `at`, which authorization has
  * confirmed. `former` may be NULL. Answers up to `oldest` are all the same to the caller.
  */
 int64_t rights_find_start(const struct api_request *r, struct attributes at,

@@ -305,15 +305,12 @@ static bool subject_matches(const struct rbac_object *b, size_t i, const struct 
 	       strcmp(u->name + sizeof(prefix) + len, name) == 0;
 }
 
-enum rbac_match rbac_binding_match(const struct rbac_object *binding, const struct user *u)
+bool rbac_binding_has_user(const struct rbac_object *binding, const struct user *u)
 {
-	enum rbac_match match = RBAC_NO_MATCH;
-
-	for (size_t i = 0; i < binding->subject_count && match != RBAC_BY_NAME; i++)
+	for (size_t i = 0; i < binding->subject_count; i++)
 		if (subject_matches(binding, i, u))
-			match = strcmp(binding->subjects[i].kind, "Group") == 0 ? RBAC_BY_GROUP
-										: RBAC_BY_NAME;
-	return match;
+			return true;
+	return false;
 }
 
 /* List 0 is that of the user's name, and the others are those of its groups. */

@@ -24,8 +24,7 @@ struct rbac_object {
 struct rbac_object *rbac_object_parse(struct bytes key, struct bytes stored);
 void rbac_object_unref(struct rbac_object *o); /* Accepts NULL. */
 
-enum rbac_match { RBAC_NO_MATCH, RBAC_BY_GROUP, RBAC_BY_NAME };
-enum rbac_match rbac_binding_match(const struct rbac_object *binding, const struct user *u);
+bool rbac_binding_has_user(const struct rbac_object *binding, const struct user *u);
 /* Visits the user's cluster-wide bindings and those in `ns`, each once for every subject that matches. */
 void rbac_visit_bindings(const struct rbac_snapshot *s, const struct user *u, const char *ns,
 			 void (*visit)(void *data, const struct rbac_object *binding), void *data);

@@ -55,7 +55,7 @@ int64_t search_find_list_start(const struct past_search *s, const struct object_
 	scoped_arena a = { 0 };
 
 	at.version = state_authorized_version(s->r->server, &a, &at);
-	return rights_find_start(s->r, at, s->former, 0);
+	return max(s->user_start, rights_find_start(s->r, at, s->former, 0));
 }
 
 struct err *search_refuse_earlier(const struct past_search *s)
@@ -217,7 +217,8 @@ static struct err *work_within_rights(struct past_search *s, struct timeline *t,
 	TRY(read_former_grants(s->r, t, at.ns, former));
 	TRY(focus_on_request(&s->r->at, t));
 	s->former = former;
-	s->start = at.is_resource ? rights_find_start(s->r, at, former, 0) : 0;
+	s->user_start = rights_find_user_start(s->r);
+	s->start = at.is_resource ? max(s->user_start, rights_find_start(s->r, at, former, 0)) : 0;
 	return s->work(s, t);
 }
 

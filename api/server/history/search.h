@@ -25,6 +25,7 @@ struct past_search {
 	struct store_timeline_read read;
 	/* During work(): */
 	int64_t start; /* As search_find_list_start, for the request. 0 if it names no resource. */
+	int64_t user_start;
 	const struct former_grants *former;
 };
 /* Authenticates, and checks the name. sent may be NULL; *ret is a copy. verb NULL: get or list. */

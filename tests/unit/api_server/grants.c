@@ -51,7 +51,7 @@ static int64_t read_revision(void *present, const char *key)
 	return ((const struct store_kv *)map_get(present, BYTES_STR(key)))->mod_revision;
 }
 
-/* For ann of the group devs, who gets Secrets in shop. The namespace began at 5, and she joined at 8. */
+/* For ann of the group devs, who gets Secrets in shop. The namespace began at 5. */
 static int64_t find_start(const struct version *versions)
 {
 	const struct user ann = { "ann", "", (const char *[]){ "devs" }, 1 };
@@ -74,9 +74,8 @@ static int64_t find_start(const struct version *versions)
 		rbac_index_put(index, store_kv_key(kv), store_kv_value(kv));
 	}
 	snapshot = rbac_index_snapshot(index);
-	start = grants_find_start(
-		&(struct grant_question){ &ann, &at, snapshot, &former, read_revision, &present,
-					  .namespace_since = 5, .groups_since = 8 });
+	start = grants_find_start(&(struct grant_question){
+		&ann, &at, snapshot, &former, read_revision, &present, .namespace_since = 5 });
 	rbac_snapshot_unref(snapshot);
 	rbac_index_free(index);
 	former_grants_deinit(&former);
@@ -116,8 +115,7 @@ TEST(grants, a_right_reaches_back_to_its_last_break)
 		    { 10, 20, "b", "ann", "view", "shop" } } },
 		{ "an earlier namespace", 5, { role, { 2, NOW, "b", "ann", "r", "shop" } } },
 		{ "all namespaces", 2, { role, bound, { 2, 21, "b", "ann", "r" } } },
-		{ "an older group", 8, { role, { 2, NOW, "b", "devs", "r" } } },
-		{ "a younger group", 9, { role, { 9, NOW, "b", "devs", "r" } } },
+		{ "a group", 2, { role, { 2, NOW, "b", "devs", "r" } } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
