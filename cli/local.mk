@@ -12,9 +12,19 @@ cli_libcli_a_SOURCES = \
 	cli/access/credential_table.c \
 	cli/access/credentials.c \
 	cli/access/dashboard.c \
+	cli/access/disk_keys.c \
+	cli/access/disk_keys.h \
+	cli/access/ending.c \
+	cli/access/ending.h \
+	cli/access/ending_step.c \
+	cli/access/stolen_machine.c \
+	cli/access/stolen_tasks.c \
+	cli/access/stolen_tasks.h \
+	cli/access/stolen_user.c \
 	cli/access/token.c \
 	cli/access/user.c \
 	cli/access/users.c \
+	cli/access/users.h \
 	cli/backups/actions.h \
 	cli/backups/age.c \
 	cli/backups/age.h \
@@ -113,6 +123,7 @@ cli_libcli_a_SOURCES = \
 	cli/join/join_token.h \
 	cli/join/leave.c \
 	cli/join/machines.c \
+	cli/join/machines.h \
 	cli/join/members.c \
 	cli/join/members.h \
 	cli/join/reset.c \
@@ -222,6 +233,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/daemon.c \
 	tests/unit/cli/support.c \
 	tests/unit/cli/drill.c \
+	tests/unit/cli/ending.c \
 	tests/unit/cli/grammar.c \
 	tests/unit/cli/helm.c \
 	tests/unit/cli/lego.c \

@@ -7,6 +7,9 @@
 
 #define ACCOUNT_RBAC        "/apis/rbac.authorization.k8s.io/v1"
 #define ACCOUNT_TOKEN_S_MIN 600
+/* The accounts of `tripod dashboard login`, whose names end with a role. */
+#define ACCOUNT_DASHBOARDS     "/api/v1/namespaces/kube-system/serviceaccounts"
+#define ACCOUNT_DASHBOARD_USER "system:serviceaccount:kube-system:tripod-dashboard-"
 
 struct account {
 	struct arena *a; /* Has all results. */

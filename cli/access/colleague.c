@@ -252,7 +252,6 @@ struct err *colleague_admit(const struct call *call, const struct request_target
 	if (strcmp(c->role, "cluster-admin") == 0)
 		progress("warning: this role may remove the Pod Security level of the namespace, "
 			 "and so become root on a node; the role admin may not");
-	c->selector = arena_printf(a, COLLEAGUE_LABEL "=%s", account.name);
 	return account_issue_token(&account, c->ttl_s, &c->token);
 }
 
@@ -262,4 +261,51 @@ struct err *colleague_make_administrator(struct arena *a, const struct request_t
 	const struct account account = { a, api, OWN_USERS_NAMESPACE, name_account(a, user) };
 
 	return bind_role(&account, &(struct colleague){ user, .role = COLLEAGUE_ADMINISTRATOR });
+}
+
+const char *colleague_account_user(struct arena *a, const char *user)
+{
+	return arena_printf(a, "system:serviceaccount:" OWN_USERS_NAMESPACE ":%s",
+			    name_account(a, user));
+}
+
+/* ---- removal ---- */
+
+/* By name too, since any team can put the label on its own objects. */
+static struct err *delete_own(const struct account *c, const char *group, const char *resource,
+			      const char *name, struct value *deleted)
+{
+	struct arena *a = c->a;
+	struct value found, answer;
+
+	TRY(request_api(c->api, "GET",
+			arena_printf(a,
+				     "%s/%s?labelSelector=" COLLEAGUE_LABEL
+				     "%%3D%s&fieldSelector=metadata.name%%3D%s",
+				     group, resource, c->name, name),
+			NULL, a, &found));
+	VALUE_FOR(item, value_get(&found, "items")) {
+		const char *ns = metadata_namespace(a, item);
+		const char *path = ns[0] != '\0' ? arena_printf(a, "namespaces/%s/", ns) : "";
+
+		TRY(request_api(c->api, "DELETE",
+				arena_printf(a, "%s/%s%s/%s", group, path, resource, name), NULL, a,
+				&answer));
+		value_append(a, deleted,
+			     value_str(arena_printf(a, "%s/%s%s%s", resource, name,
+						    ns[0] != '\0' ? " in " : "", ns)));
+	}
+	return NULL;
+}
+
+struct err *colleague_dismiss(struct arena *a, const struct request_target *api, const char *user,
+			      struct value *ret_deleted)
+{
+	const struct account c = { a, api, OWN_USERS_NAMESPACE, name_account(a, user) };
+	const char *binding = arena_printf(a, BINDING_PREFIX "%s", c.name);
+
+	*ret_deleted = value_list();
+	TRY(delete_own(&c, ACCOUNT_RBAC, "rolebindings", binding, ret_deleted));
+	TRY(delete_own(&c, "/api/v1", "serviceaccounts", c.name, ret_deleted));
+	return delete_own(&c, ACCOUNT_RBAC, "clusterrolebindings", binding, ret_deleted);
 }

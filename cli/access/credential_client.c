@@ -19,6 +19,15 @@ struct err *credentials_call(struct state_client *c, struct arena *a,
 	return e;
 }
 
+struct err *credentials_list(struct state_client *c, struct arena *a, bool all,
+			     Tripod__V1__CredentialList **ret)
+{
+	Tripod__V1__CredentialsRequest r = TRIPOD__V1__CREDENTIALS_REQUEST__INIT;
+
+	r.all = all;
+	return credentials_call(c, a, &r, ret);
+}
+
 static const char *escape_name(struct arena *a, struct bytes name)
 {
 	scoped_buf text = { 0 };

@@ -10,6 +10,9 @@
 struct err *credentials_call(struct state_client *c, struct arena *a,
 			     const Tripod__V1__CredentialsRequest *r,
 			     Tripod__V1__CredentialList **ret) MUST_CHECK;
+/* `all`: also those that are no longer valid. */
+struct err *credentials_list(struct state_client *c, struct arena *a, bool all,
+			     Tripod__V1__CredentialList **ret) MUST_CHECK;
 /*
  * Revokes what `r` selects, unless it is a dry run, and returns that. Also deletes the Secrets of such tokens,
  * and warns of masters that may not know of revocations.

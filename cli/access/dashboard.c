@@ -16,7 +16,6 @@
 #include "daemon/identity.h"
 
 #define NAMESPACE "kube-system"
-#define ACCOUNTS  "/api/v1/namespaces/" NAMESPACE "/serviceaccounts"
 
 static struct value make_named(const struct account *c)
 {
@@ -28,7 +27,7 @@ static struct err *prepare_account(const struct account *c, const char *role)
 	struct value account = make_named(c), binding = make_named(c), stored;
 
 	TRY(account_check_role(c, role));
-	TRY(account_create_once(c, ACCOUNTS, &account, &stored));
+	TRY(account_create_once(c, ACCOUNT_DASHBOARDS, &account, &stored));
 	account_fill_binding(c, role, &binding);
 	TRY(account_create_once(c, ACCOUNT_RBAC "/clusterrolebindings", &binding, &stored));
 	if (!value_is(value_path(&stored, "roleRef.name"), role))

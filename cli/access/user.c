@@ -149,8 +149,7 @@ static void print_summary(const struct issue *o, struct api_endpoint server, con
 	LISTING_ROW(&table, "expires", expires);
 	LISTING_ROW(&table, "namespace", c->ns);
 	LISTING_ROW(&table, "role", c->role);
-	LISTING_ROW(&table, "to revoke",
-		    arena_printf(o->a, "kubectl delete rolebinding,sa -A -l %s", c->selector));
+	LISTING_ROW(&table, "to revoke", arena_printf(o->a, "tripod user delete %s", c->user));
 	LISTING_ROW(&table, "dashboard", account_dashboard_url(o->a, server, c->ns));
 	LISTING_ROW(&table, "token", c->token.text);
 	listing_print(&table);

@@ -239,7 +239,11 @@ static struct err *drop_ca(struct rotation *r)
 	const char *users;
 
 	TRY(wait_followed(r, r->ca == KEYS_API_CA));
-	progress("3/3 dropping the old CA, if nobody uses it for %lld s", (long long)r->quiet_s);
+	if (r->force)
+		progress("3/3 dropping the old CA");
+	else
+		progress("3/3 dropping the old CA, if nobody uses it for %lld s",
+			 (long long)r->quiet_s);
 	for (int64_t s = r->quiet_s; s > 0 && !r->force; s--) {
 		if (s % 60 == 0)
 			progress_slowly("%lld min are left", (long long)s / 60);

@@ -40,6 +40,7 @@ command_run run_status, run_get, run_history, run_undo, run_forget, run_erase, r
 command_run run_token_create, run_token_list, run_token_revoke, run_user_create, run_user_list,
 	run_dashboard_login;
 command_run run_credentials_list, run_credentials_revoke;
+command_run run_user_delete, run_stolen_user, run_stolen_machine;
 command_run run_doctor, run_support;
 command_run run_certs, run_certs_init, run_certs_issue_node, run_certs_issue_witness, run_names;
 command_run run_certs_readmit;

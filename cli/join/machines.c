@@ -6,11 +6,12 @@
  *
  * All state is in the cluster, and each step can be repeated.
  */
+#include "cli/join/machines.h"
+
 #include <stdio.h>
 
-#include "api/machinery/metadata.h"
 #include "api/server/orders/service.h"
-#include "cli/client/state_client.h"
+#include "cli/access/disk_keys.h"
 #include "cli/grammar/confirm.h"
 #include "cli/join/members.h"
 #include "cli/output/listing.h"
@@ -18,9 +19,8 @@
 #include "daemon/client/terminal.h"
 #include "master/machines/machines.h"
 
-#define ELECTION_MS  10000
-#define POLL_MS      250
-#define MASTER_LABEL "node-role.kubernetes.io/control-plane"
+#define ELECTION_MS 10000
+#define POLL_MS     250
 
 static struct err *send_request(struct state_client *c, const Tripod__V1__MachinesRequest *r,
 				struct arena *a, Tripod__V1__MachineList **ret)
@@ -110,16 +110,18 @@ struct err *run_machines_list(struct call *call)
 
 /* ---- remove ---- */
 
-/* *ret is null if there is no such Node. */
-static struct err *request_node(struct state_client *c, struct arena *a, const char *method,
-				const char *node, struct value *ret)
+struct err *machines_request_node(struct state_client *c, struct arena *a, const char *method,
+				  const Tripod__V1__Machine *m, struct value *ret)
 {
 	struct ready_masters ready;
 	struct err *e;
 
+	*ret = value_null();
+	if (m->node[0] == '\0')
+		return NULL;
 	TRY(query_ready(&c->masters, NULL, &ready));
-	e = request_api(&ready.targets[0], method, arena_printf(a, "/api/v1/nodes/%s", node), NULL,
-			a, ret);
+	e = request_api(&ready.targets[0], method, arena_printf(a, "/api/v1/nodes/%s", m->node),
+			NULL, a, ret);
 	if (e != NULL)
 		*ret = value_null();
 	if (e != NULL && e->code != ERR_NOT_FOUND)
@@ -148,41 +150,21 @@ static struct err *wait_removed(struct state_client *c, const struct call *call)
 		       r.name);
 }
 
-static void print_keys_of_master(void)
-{
-	puts("  tripod certs rotate-ca --ca peer\n"
-	     "  tripod certs rotate-ca\n"
-	     "  tripod certs rotate-ca --ca etcd\n"
-	     "  tripod certs rotate-ca --ca front-proxy\n"
-	     "  tripod certs rotate-service-account-key\n"
-	     "  tripod certs drop-service-account-keys --force\n"
-	     "  tripod encryption rotate\n"
-	     "  tripod backup configure --new-key\n"
-	     "Until then, that disk gives full control of the cluster. Also change all Secrets,\n"
-	     "tokens, and the credentials for backups.");
-}
-
-/* After a recovery or a restore, only the label of its Node tells that a machine was a master. */
 static void print_keys(const Tripod__V1__Machine *m, const struct value *node)
 {
-	puts("\nIf somebody else may get its disk, rotate the keys that it had, on a master:");
-	if ((m->member[0] != '\0' && !m->witness) || metadata_label(node, MASTER_LABEL) != NULL) {
-		print_keys_of_master();
-	} else if (m->witness) {
-		puts("  tripod certs rotate-ca --ca peer");
-		if (m->node[0] != '\0')
-			puts("  tripod certs rotate-ca");
-		puts("Until then, that disk allows changes of the cluster. Also change Secrets, "
-		     "unless\nthey are encrypted at rest.");
-	} else {
-		puts("  tripod certs rotate-ca\n"
-		     "Also change the Secrets of its pods, Ingresses and Gateways, and the "
-		     "passwords of registries.");
-		if (node->type == VALUE_NULL) {
-			puts("\nIts Node was deleted before. If the machine has ever been a "
-			     "master:");
-			print_keys_of_master();
-		}
+	const enum disk_role known = disk_find_role(m, node);
+	const enum disk_role role = known != DISK_UNKNOWN ? known : DISK_MASTER;
+
+	printf("\nIf somebody else may get its disk, run:\n  tripod stolen machine %s --role %s\n",
+	       machine_name(m), disk_role_names[role]);
+	if (known == DISK_UNKNOWN)
+		puts("Its Node was deleted before. If it has never been a master, use '--role "
+		     "node'.");
+	if (role != DISK_NODE)
+		printf("For a %s, the command replaces keys as these do:\n", disk_role_names[role]);
+	for (enum disk_key key = 0; key < DISK_KEYS; key++) {
+		if (disk_has_key(role, key))
+			printf("  tripod %s\n", disk_key_commands[key]);
 	}
 }
 
@@ -195,45 +177,74 @@ static void print_remaining(struct state_client *c, struct arena *a)
 		printf("the cluster has %s\n", members_describe(a, members_count(status, 0)));
 }
 
-struct err *run_machines_remove(struct call *call)
+static Tripod__V1__MachinesRequest make_removal(const struct call *call, bool abandons_volumes)
 {
 	Tripod__V1__MachinesRequest r = TRIPOD__V1__MACHINES_REQUEST__INIT;
+
+	r.verb = MACHINES_VERB(REMOVE);
+	r.name = call->arguments[0];
+	r.abandon_volumes = abandons_volumes;
+	r.even_if_running = call_has(call, "force");
+	return r;
+}
+
+static const char *name_subject(struct arena *a, const Tripod__V1__Machine *m)
+{
+	return arena_printf(a, "%s (%s)", machine_name(m), name_roles(a, m));
+}
+
+struct err *machines_check_removal(struct state_client *c, const struct call *call,
+				   bool abandons_volumes, Tripod__V1__MachineList **ret)
+{
+	Tripod__V1__MachinesRequest r = make_removal(call, abandons_volumes);
+
+	r.dry_run = true;
+	TRY(send_request(c, &r, call->a, ret));
+	for (size_t i = 0; i < (*ret)->n_last_copy; i++)
+		progress("warning: it has the last copy of the claim %s",
+			 terminal_printable(call->a, (*ret)->last_copy[i]));
+	return NULL;
+}
+
+struct err *machines_remove(struct state_client *c, const struct call *call, bool abandons_volumes,
+			    const Tripod__V1__Machine *m)
+{
+	const Tripod__V1__MachinesRequest r = make_removal(call, abandons_volumes);
+	struct arena *a = call->a;
+	Tripod__V1__MachineList *found;
+	struct value answer;
+
+	TRY(send_request(c, &r, a, &found));
+	TRY(err_wrap(machines_request_node(c, a, "DELETE", m, &answer),
+		     "cannot delete the Node; repeat the command"));
+	TRY(wait_removed(c, call));
+	printf("%s is removed, and is refused if it returns\n", name_subject(a, m));
+	print_remaining(c, a);
+	return NULL;
+}
+
+struct err *run_machines_remove(struct call *call)
+{
+	const bool abandons_volumes = call_has(call, "abandon-volumes");
 	struct arena *a = call->a;
 	Tripod__V1__MachineList *found;
 	const Tripod__V1__Machine *m;
 	scoped_client c = { 0 };
-	struct value node = value_null(), answer;
-	const char *subject;
+	struct value node;
 
-	r.verb = MACHINES_VERB(REMOVE);
-	r.name = call->arguments[0];
-	r.abandon_volumes = call_has(call, "abandon-volumes");
-	r.dry_run = true;
 	TRY(state_client_init(&c, call));
-	TRY(send_request(&c, &r, a, &found));
+	TRY(machines_check_removal(&c, call, abandons_volumes, &found));
 	m = found->machine[0];
-	subject = arena_printf(a, "%s (%s)", machine_name(m), name_roles(a, m));
-	for (size_t i = 0; i < found->n_last_copy; i++)
-		progress("warning: it has the last copy of the claim %s",
-			 terminal_printable(a, found->last_copy[i]));
 	if (call_has(call, "dry-run")) {
-		printf("%s would be removed\n", subject);
+		printf("%s would be removed\n", name_subject(a, m));
 		return NULL;
 	}
 	TRY(confirm_destruction(
 		call,
 		arena_printf(a, "this removes %s, which must be switched off and not just cut off",
-			     subject)));
-	if (m->node[0] != '\0')
-		TRY(request_node(&c, a, "GET", m->node, &node));
-	r.dry_run = false;
-	TRY(send_request(&c, &r, a, &found));
-	if (m->node[0] != '\0')
-		TRY(err_wrap(request_node(&c, a, "DELETE", m->node, &answer),
-			     "cannot delete the Node; repeat the command"));
-	TRY(wait_removed(&c, call));
-	printf("%s is removed, and is refused if it returns\n", subject);
-	print_remaining(&c, a);
+			     name_subject(a, m))));
+	TRY(machines_request_node(&c, a, "GET", m, &node));
+	TRY(machines_remove(&c, call, abandons_volumes, m));
 	print_keys(m, &node);
 	return NULL;
 }

@@ -25,8 +25,8 @@ Tripod__V1__MachineList machines_read(struct store *s, struct arena *a);
 Tripod__V1__Machine *machines_find(const Tripod__V1__MachineList *all,
 				   const char *name); /* Or NULL. */
 /* May the machine be removed, as far as members and daemons go? */
-struct err *machine_check_removal(const Tripod__V1__Machine *m,
-				  const struct store_status *st) MUST_CHECK;
+struct err *machine_check_removal(const Tripod__V1__Machine *m, const struct store_status *st,
+				  bool even_if_running) MUST_CHECK;
 /* Of a ReplicatedVolume: its claim, if this node has a current copy and no running node has an equal one; or NULL. */
 const char *machine_find_last_copy(struct arena *a, const Tripod__V1__MachineList *all,
 				   const char *node, const struct value *volume);

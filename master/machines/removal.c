@@ -14,7 +14,8 @@ Tripod__V1__Machine *machines_find(const Tripod__V1__MachineList *all, const cha
 	return NULL;
 }
 
-struct err *machine_check_removal(const Tripod__V1__Machine *m, const struct store_status *st)
+struct err *machine_check_removal(const Tripod__V1__Machine *m, const struct store_status *st,
+				  bool even_if_running)
 {
 	bool master_stays = false, majority_stays = true;
 
@@ -33,7 +34,7 @@ struct err *machine_check_removal(const Tripod__V1__Machine *m, const struct sto
 			ERR_CONFLICT,
 			"without %s, the working members would be no majority: see 'tripod status'",
 			m->member);
-	if (m->member_up || m->node_up)
+	if ((m->member_up || m->node_up) && !even_if_running)
 		return err_new(ERR_CONFLICT,
 			       "%s still counts as running: run 'tripod leave' there, or switch it "
 			       "off and wait until 'tripod machines list' shows it as down",

@@ -87,7 +87,7 @@ static struct err *remove_machine(struct orders_keeper *k, struct orders_call *c
 	struct store_status st;
 
 	store_status_get(k->store, &st);
-	TRY(machine_check_removal(m, &st));
+	TRY(machine_check_removal(m, &st, request->even_if_running));
 	stored_objects_visit(k->store, KEYS_REPLICATED_VOLUMES, search.node, visit_replicated,
 			     &search);
 	stored_objects_visit(k->store, KEYS_VOLUMES, search.node, visit_persistent, &search);

@@ -132,9 +132,13 @@ def issue_secret_token(name):
 
 # ---- the table ----
 
-def revoke(*words):
-    done = tripod("credentials", "revoke", *words, "--yes", cluster=MASTER)
+def confirm(*words):
+    done = tripod(*words, "--yes", cluster=MASTER)
     assert done.returncode == 0, done.stderr
+
+
+def revoke(*words):
+    confirm("credentials", "revoke", *words)
 
 
 WAYS = {
@@ -144,17 +148,20 @@ WAYS = {
     "token-revoke": lambda c: LAB.run("token", "revoke", c.token[:6]),
     "account": lambda c: must(ADMIN.request("DELETE", c.account)),
     "secret": lambda c: must(ADMIN.request("DELETE", c.secret)),
+    # These come last, since they also end tokens for joining and in Secrets.
+    "user-delete": lambda c: confirm("user", "delete", c.user),
+    "stolen": lambda c: confirm("stolen", "kubeconfig", c.file, "--since", "1s"),
 }
 REVOKE = ["id", "file", "user"]
 # Name, kind in credentials.proto, how it is issued, whether it is listed before its use, and the ways to take it away.
 TABLE = [
-    ("kubeconfig", "CERTIFICATE", issue_user, True, REVOKE),
+    ("kubeconfig", "CERTIFICATE", issue_user, True, [*REVOKE, "user-delete", "stolen"]),
     ("request", "CERTIFICATE", issue_by_request, True, REVOKE),
-    ("earlier", "CERTIFICATE", sign_unrecorded, False, REVOKE),
-    ("admin", "ADMIN", take_admin_conf, True, REVOKE),
+    ("earlier", "CERTIFICATE", sign_unrecorded, False, [*REVOKE, "user-delete", "stolen"]),
+    ("admin", "ADMIN", take_admin_conf, True, [*REVOKE, "stolen"]),
     ("etcd", "ETCD", take_etcd_client, True, REVOKE),
     ("earlier-etcd", "ETCD", lambda name: sign_unrecorded(name, "etcd-ca"), False, REVOKE),
-    ("token", "TOKEN", issue_token, True, [*REVOKE, "account"]),
+    ("token", "TOKEN", issue_token, True, [*REVOKE, "account", "stolen"]),
     ("short-token", "TOKEN", lambda name: issue_token(name, 3600), False, ["file", "user", "account"]),
     ("dashboard", "DASHBOARD", issue_dashboard_token, True, [*REVOKE, "account"]),
     ("join", "JOIN", issue_join_token, True, [*REVOKE, "token-revoke", "secret"]),

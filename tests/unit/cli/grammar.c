@@ -87,7 +87,7 @@ TEST(grammar, lines_are_read_or_refused)
 		{ "lab", "help of lab" },
 		{ "token delete a",
 		  "!'delete' is no subcommand; choose from: create, list, revoke" },
-		{ "user delete anna", "!'delete' is no subcommand" },
+		{ "names delete anna", "!'delete' is no subcommand" },
 		{ "user show --cluster x", "!'show' is no subcommand" },
 		{ "user list --kubeconfig x", "user list: cluster=x" },
 		{ "status --kubeconfig=x", "status: cluster=x" },

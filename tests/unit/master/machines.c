@@ -23,12 +23,21 @@ TEST(machines, only_a_dead_machine_that_the_majority_can_spare_is_removed)
 	/* The members a, b, ...: a master, a witness or a learner. Capital letters run. */
 	static const struct {
 		const char *members, *refusal;
-		bool node_up;
+		bool node_up, even_if_running;
 	} cases[] = {
-		{ "mMM", NULL },         { "mMW", NULL },          { "wMM", NULL },
-		{ "mmMMM", NULL },       { "lM", NULL },           { "mMM", "running", true },
-		{ "MMM", "running" },    { "MMm", "no majority" }, { "mmML", "no majority" },
-		{ "MW", "last master" }, { "ML", "last master" },
+		{ "mMM", NULL },
+		{ "mMW", NULL },
+		{ "wMM", NULL },
+		{ "mmMMM", NULL },
+		{ "lM", NULL },
+		{ "mMM", "running", true },
+		{ "MMM", "running" },
+		{ "MMm", "no majority" },
+		{ "mmML", "no majority" },
+		{ "MW", "last master" },
+		{ "ML", "last master" },
+		{ "MMM", NULL, true, true },
+		{ "MMm", "no majority", false, true },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -49,7 +58,7 @@ TEST(machines, only_a_dead_machine_that_the_majority_can_spare_is_removed)
 						       .reachable = strchr("MWL", c) != NULL };
 		}
 		m.member_up = st.members[0].reachable;
-		e = machine_check_removal(&m, &st);
+		e = machine_check_removal(&m, &st, cases[i].even_if_running);
 		CHECK_INT(e != NULL, cases[i].refusal != NULL);
 		CHECK(e == NULL || strstr(e->message, cases[i].refusal) != NULL);
 	}
