@@ -94,11 +94,19 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/pod/veth.h \
 	agent/network/policy/policy.c \
 	agent/network/policy/policy.h \
+	agent/network/policy/policy_access.c \
+	agent/network/policy/policy_access.h \
+	agent/network/policy/policy_access_impl.h \
+	agent/network/policy/policy_access_map.c \
+	agent/network/policy/policy_ports.c \
+	agent/network/policy/policy_ports.h \
 	agent/network/policy/policy_proxy.c \
 	agent/network/policy/policy_proxy.h \
 	agent/network/policy/policy_rows.c \
 	agent/network/policy/policy_rows.h \
 	agent/network/policy/policy_rules.c \
+	agent/network/policy/policy_scope.c \
+	agent/network/policy/policy_scope.h \
 	agent/network/proxy/backends.h \
 	agent/network/proxy/change_times.c \
 	agent/network/proxy/change_times.h \
@@ -191,6 +199,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/nft.c \
 	tests/unit/agent_network/nft_child.c \
 	tests/unit/agent_network/peers.c \
+	tests/unit/agent_network/policy_access.c \
 	tests/unit/agent/policy.c \
 	tests/unit/agent/policy_wait.c \
 	tests/unit/agent/proxy.c \

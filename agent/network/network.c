@@ -82,6 +82,7 @@ struct network {
 	struct reach *reach;
 	struct attach *attach;
 	struct policies *policies; /* NULL: network policies are disabled. */
+	struct policies *observed; /* In that case, those that a provider enforces. */
 	struct policy_site site;
 	/* NULL: the kernel has br_netfilter, or network policies are disabled. */
 	struct pod_bridge *bridge;
@@ -269,8 +270,7 @@ static void update_nodes(struct network *n)
 	routing_set_nodes(n->routing, node_lists_find_cidr(l.own, l.own_count, false), own_v6,
 			  l.routes, l.route_count);
 	set_rule_nodes(n, &a, &l);
-	if (n->policies != NULL)
-		policies_set_site(n->policies, &n->site);
+	policies_set_site(network_policies(n), &n->site);
 	if (own_v6[0] != '\0' && !n->v6_prepared && !attach_has_conf(n->attach)) {
 		pod_bridge_prepare_v6();
 		n->v6_prepared = true;
@@ -601,9 +601,12 @@ static void open_policies(struct network *n)
 		n->policies = policies_open(n->config.loop, n->config.client, n->events,
 					    rules_nft(n->rules), attach_pods(n->attach),
 					    n->config.dir, get_node_address(n, true) != NULL);
-	if (n->policies != NULL)
-		policies_set_ingress_ports(n->policies, (uint16_t)n->config.keys->ingress_http,
-					   (uint16_t)n->config.keys->ingress_https);
+	else
+		n->observed = policies_open(n->config.loop, n->config.client, NULL, NULL, NULL,
+					    n->config.dir, false);
+	policies_set_ingress_ports(network_policies(n), (uint16_t)n->config.keys->ingress_http,
+				   (uint16_t)n->config.keys->ingress_https);
+	policies_subscribe(network_policies(n), n->config.on_services, n->config.data);
 	attach_each(n->attach, add_running_pod, n);
 }
 
@@ -890,8 +893,7 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	nft_unwatch(rules_nft(n->rules), on_part_closed, hold_open(n));
 	if (n->bridge != NULL)
 		pod_bridge_close(n->bridge, on_part_closed, hold_open(n));
-	if (n->policies != NULL)
-		policies_close(n->policies, on_part_closed, hold_open(n));
+	policies_close(network_policies(n), on_part_closed, hold_open(n));
 	attach_close(n->attach, on_attach_closed, hold_open(n));
 	balancers_close(n->balancers, on_part_closed, hold_open(n));
 	firewall_close(n->firewall, on_part_closed, hold_open(n));
@@ -915,7 +917,7 @@ struct pod_network *network_bridge_pods(struct network *n)
 
 struct policies *network_policies(struct network *n)
 {
-	return n->policies;
+	return n->policies ?: n->observed;
 }
 
 static bool range_has(const char *text, const struct ip *ip)

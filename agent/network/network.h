@@ -44,7 +44,7 @@ struct network_config {
 	/* The result of network_ready may have changed. Not called inside other functions. May be
 	 * NULL. */
 	void (*on_change)(void *data);
-	/* The content of network_services may have changed. May be NULL. */
+	/* The content of network_services or network_policies may have changed. May be NULL. */
 	void (*on_services)(void *data);
 	/* A node that the masters do not suspect has stopped answering this one. May be NULL. */
 	void (*on_silent_node)(void *data, const char *node);
@@ -75,7 +75,7 @@ void network_reconfigure(struct network *n, const struct config_agent *keys);
 struct pod_network *network_pods(struct network *n);
 /* The same without NetworkPolicies. NULL unless the network is ready and has Tripod's bridge. */
 struct pod_network *network_bridge_pods(struct network *n);
-/* NULL if the agent does not enforce NetworkPolicies. */
+/* Also if the agent does not enforce NetworkPolicies. */
 struct policies *network_policies(struct network *n);
 /* Whether it is the InternalIP of a node, or in the range of a node's pods or of the Services. */
 bool network_is_in_cluster(const struct network *n, const struct ip *ip);

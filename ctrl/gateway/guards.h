@@ -10,7 +10,8 @@
  *   allow                ranges, status              refuses other addresses
  *   rate                 name of the bucket          counts the request, or answers 429
  *   password             Secret of the table, realm  asks edge/logins
- *   server               host, port                  finds the address for the next question
+ *   server               host, port                  finds the address for the next question, in the name of the
+ *                                                    parameter `namespace`
  *   forward_auth         origin, target              asks as Traefik does
  *   external_auth        prefix                      asks as Gateway API specifies
  *   set, response_set    header, value               an empty value removes the header

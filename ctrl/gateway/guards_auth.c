@@ -150,9 +150,11 @@ static const char *resolve_short_name(struct guards *g, struct bytes host)
 	return address ?: arena_text(g->a, host);
 }
 
-static void add_server(struct guards *g, const char *host, int64_t port)
+/* ns: the namespace that has chosen the server, and whose NetworkPolicies therefore apply. */
+static void add_server(struct guards *g, const char *ns, const char *host, int64_t port)
 {
 	g->server_count++;
+	guards_add_parameter(g, "namespace", ns);
 	guards_add_step(g, "server", host, arena_printf(g->a, "%lld", (long long)port));
 }
 
@@ -197,7 +199,7 @@ void guards_resolve_forward_auth(struct guards *g, const struct value *v)
 	const struct url url = url_split(BYTES_STR(address));
 	const bool https = url_has_scheme(&url, "https");
 
-	add_server(g, resolve_short_name(g, url.host), url.port);
+	add_server(g, g->middleware->ns, resolve_short_name(g, url.host), url.port);
 	guards_add_parameter(g, "sent", guards_join(g, value_get(v, "authRequestHeaders")));
 	guards_add_parameter(g, "copied", guards_join(g, value_get(v, "authResponseHeaders")));
 	if (!value_empty(pattern))
@@ -245,7 +247,8 @@ void guards_read_external_auth(struct guards *g, const struct value *v, const st
 			      "the path of ExternalAuth must begin with a slash and be printable");
 	if (!guards_check_fields(g, v, fields) || !guards_check_fields(g, http, http_fields))
 		return;
-	add_server(g, address, value_integer(value_get(backend, "port")));
+	add_server(g, value_get_cstr(g->a, backend, "namespace"), address,
+		   value_integer(value_get(backend, "port")));
 	guards_add_parameter(g, "sent", guards_join(g, value_get(http, "allowedHeaders")));
 	guards_add_parameter(g, "copied",
 			     guards_join(g, value_get(http, "allowedResponseHeaders")));

@@ -200,7 +200,7 @@ static const struct answer {
 	{ "429", NULL, FAILURES_MIN, "check its rate limits, and those of the application" },
 	{ "3xx", "ssl-redirect", REDIRECTS_MIN, LOOP_ADVICE },
 	{ "3xx", "force-ssl-redirect", REDIRECTS_MIN, LOOP_ADVICE },
-	{ "503", "auth-url", FAILURES_MIN, "check the server of its auth-url, and the pods" },
+	{ "503", "auth-url", FAILURES_MIN, "check its auth-url, NetworkPolicies and the pods" },
 	{ "503", "limit-rps", FAILURES_MIN, "check its limit-rps, and the pods" },
 	{ "503", "limit-rpm", FAILURES_MIN, "check its limit-rpm, and the pods" },
 	{ "503", NULL, FAILURES_MIN, "read its events, and the log of the pods" },

@@ -112,6 +112,7 @@ local function check_external(txn, headers, values)
 	question["x-auth-request-redirect"] = { expand(var(txn, "auth_redirect") or "$request_uri", values) }
 	question["cdn-loop"] = { loop_mark } -- RFC 8586: this Ingress may serve the URL as well.
 	local url, _, port = server_url(txn, values)
+	targets.check(request.of(txn), var(txn, "options"):match("^[^/]*"), var(txn, "auth_ip"), port)
 	-- Not the URL's own host: its name could have another address by now.
 	local dst = make_address(var(txn, "auth_ip"), port)
 	return ask(var(txn, "auth_method") or "GET", { url = url, headers = question, dst = dst })

@@ -459,6 +459,9 @@ static void write_scripts(const struct ingress_settings *s, const struct ingress
 			   (long long)LIMIT_INGRESS_MATCH_STEPS);
 	if (routes->port_count > 0)
 		ingress_config_gateway_global(out);
+	if (has_auth)
+		buf_add_str(out,
+			    "\t.if feature(LUA)\n\tlua-load-per-thread targets.lua\n\t.endif\n");
 	ingress_guards_write_scripts(routes, out);
 	if (has_auth)
 		ingress_config_auth(s->logins, s->keys->cluster_dns, out);

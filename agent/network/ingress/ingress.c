@@ -25,6 +25,7 @@
 #include "agent/network/ingress/gateways.h"
 #include "agent/network/ingress/guards/missing.h"
 #include "agent/network/ingress/guards/table.h"
+#include "agent/network/ingress/guards/targets.h"
 #include "agent/network/ingress/haproxy.h"
 #include "agent/network/ingress/headers.h"
 #include "agent/network/ingress/live/process.h"
@@ -102,6 +103,8 @@ struct ingress {
 	uint64_t table_until_ms, guards_until_ms; /* The ends of the waits for these. */
 	uint64_t inputs_until_ms;                 /* 0: no routes wait. */
 	struct proxy_listeners listeners;
+	struct policy_access
+		*access; /* During an update; NULL: the cluster has no NetworkPolicy. */
 	struct ingress_reports reports;
 	struct loop_later end;
 	struct closing closing;
@@ -152,7 +155,15 @@ bool ingress_has_applied(const struct ingress *i, int64_t revision)
 	return i->applied_revision >= revision || !ingress_haproxy_runs(i->haproxy);
 }
 
-/* ---- ports for NetworkPolicies ---- */
+/* ---- NetworkPolicies ---- */
+
+static bool allows_endpoint(void *data, const struct service *service, const struct ip *address,
+			    uint16_t port)
+{
+	const struct ingress *i = data;
+
+	return i->access == NULL || policy_access_has_endpoint(i->access, service, address, port);
+}
 
 static void set_listeners(struct ingress *i, bool http, bool https, bool gateways)
 {
@@ -162,8 +173,7 @@ static void set_listeners(struct ingress *i, bool http, bool https, bool gateway
 	    (l->http == http && l->https == https && l->gateways == gateways))
 		return;
 	*l = (struct proxy_listeners){ http, https, gateways };
-	if (i->config.policies != NULL)
-		policies_set_listeners(i->config.policies, *l);
+	policies_set_listeners(i->config.policies, *l);
 }
 
 static bool can_bind(uint16_t port)
@@ -202,6 +212,7 @@ static void add_fixed_files(struct ingress *i, struct ingress_routes *routes, st
 	add_fixed_file(i, routes, "guards.lua", ingress_guards_lua);
 	add_fixed_file(i, routes, "guards_auth.lua", ingress_guards_auth_lua);
 	add_fixed_file(i, routes, "guards_headers.lua", ingress_guards_headers_lua);
+	add_fixed_file(i, routes, "targets.lua", ingress_targets_lua);
 }
 
 /* Saves routes that need no new process, before the commands take effect: a standby must never start
@@ -320,6 +331,7 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 		ingress_logins_problems(i->logins, rows[r], &problems);
 		ingress_certificates_problems(&i->certificates, &acme.issued, rows[r], &problems);
 		ingress_headers_problems(&i->headers, rows[r], &problems);
+		ingress_targets_problems(i->access, i->config.services, rows[r], &problems);
 	}
 	ingress_routes_make(rows, count, i->config.services,
 			    i->config.keys->ingress_https != 0 ? &secrets : NULL,
@@ -330,6 +342,8 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 	ingress_gateways_add(&i->gateways, ingress_haproxy_runs(i->haproxy), &acme.uses, &missing,
 			     &problems, ret);
 	ingress_missing_deinit(&missing);
+	ingress_targets_add_map(&i->arena, i->access, rows, count, &i->gateways.rows, ret);
+	ret->filter = (struct ingress_filter){ allows_endpoint, i };
 	ingress_routes_drop_unused(ret);
 	ingress_config_log_add_pods(&i->arena, &i->settings, i->config.services, ret);
 	ingress_acme_deinit(&acme);
@@ -426,15 +440,30 @@ static uint64_t get_end_of_pause(const struct ingress *i, uint64_t began_us)
 	return loop_now_ms(i->config.loop) + spent_us * PAUSE_FACTOR / 1000;
 }
 
+static void update_what_is_due(struct ingress *i, uint64_t began_us)
+{
+	if (loop_now_ms(i->config.loop) < i->routes_from_ms) {
+		send_changes(i, NULL);
+		i->endpoints_from_ms = get_end_of_pause(i, began_us);
+		schedule_update(i, i->routes_from_ms);
+		return;
+	}
+	update_haproxy(i);
+	i->routes_from_ms = get_end_of_pause(i, began_us);
+}
+
 static void on_timer(struct loop_timer *timer)
 {
 	struct ingress *i = container_of(timer, struct ingress, timer);
 	const uint64_t began_us = loop_now_us(i->config.loop);
+	const bool is_used = i->rows.rows.count > 0 || i->rows.gateways.count > 0;
+	const struct policy_rows *policies;
 
 	for (size_t k = 0; k < KIND_COUNT; k++)
 		if (!i->watches[k].synced)
 			return;
-	if (!ingress_gateways_are_known(&i->gateways))
+	if (!ingress_gateways_are_known(&i->gateways) ||
+	    (is_used && !policies_await(i->config.policies)))
 		return;
 	if (!i->gateways.synced && ingress_guards_are_needed(&i->rows) &&
 	    loop_now_ms(i->config.loop) < i->table_until_ms) {
@@ -449,14 +478,12 @@ static void on_timer(struct loop_timer *timer)
 		ingress_gateways_adopt(&i->gateways);
 	if (!ingress_haproxy_runs(i->haproxy))
 		i->process.knowledge = INGRESS_KNOWS_NOTHING;
-	if (loop_now_ms(i->config.loop) < i->routes_from_ms) {
-		send_changes(i, NULL);
-		i->endpoints_from_ms = get_end_of_pause(i, began_us);
-		schedule_update(i, i->routes_from_ms);
-		return;
-	}
-	update_haproxy(i);
-	i->routes_from_ms = get_end_of_pause(i, began_us);
+	policies = is_used ? policies_get_rows(i->config.policies) : NULL;
+	if (policies != NULL)
+		i->access = policy_access_new(policies, i->config.services);
+	update_what_is_due(i, began_us);
+	policy_access_free(i->access);
+	i->access = NULL;
 }
 
 /* ---- requests to avoided endpoints ---- */

@@ -23,7 +23,7 @@ struct ingress_config {
 	struct setup *setup; /* Learns when the Ingress is missing. */
 	const struct services *services;
 	struct traffic_meter *meter;
-	struct policies *policies; /* They learn where HAProxy listens; may be NULL. */
+	struct policies *policies; /* They learn where HAProxy listens, and limit its targets. */
 	/* Both are borrowed until closed. At least one port of Ingress must be set. */
 	const struct config_agent *keys;
 	const char *dir;
@@ -35,7 +35,7 @@ struct ingress;
 struct ingress *ingress_open(const struct ingress_config *config);
 /* The value for PROXY_HEALTH_NOTE, or NULL. It changes only together with a report to `setup`. */
 const char *ingress_closed_ports(const struct ingress *i);
-/* Must be called after Services or endpoints changed. */
+/* Must be called after Services, endpoints or policies changed. */
 void ingress_services_changed(struct ingress *i);
 /* Whether HAProxy follows the EndpointSlices up to this revision, or does not run. */
 bool ingress_has_applied(const struct ingress *i, int64_t revision);

@@ -42,6 +42,8 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/guards/reach.h \
 	agent/network/ingress/guards/table.c \
 	agent/network/ingress/guards/table.h \
+	agent/network/ingress/guards/targets.c \
+	agent/network/ingress/guards/targets.h \
 	agent/network/ingress/haproxy.c \
 	agent/network/ingress/haproxy.h \
 	agent/network/ingress/haproxy_adapter.c \
@@ -97,7 +99,8 @@ ingress_lua = \
 	agent/network/ingress/guards/buckets.lua \
 	agent/network/ingress/guards/guards.lua \
 	agent/network/ingress/guards/guards_auth.lua \
-	agent/network/ingress/guards/guards_headers.lua
+	agent/network/ingress/guards/guards_headers.lua \
+	agent/network/ingress/guards/targets.lua
 ingress_lua_c = \
 	agent/network/ingress/auth_lua.c \
 	agent/network/ingress/body_lua.c \
@@ -107,7 +110,8 @@ ingress_lua_c = \
 	agent/network/ingress/guards/buckets_lua.c \
 	agent/network/ingress/guards/guards_lua.c \
 	agent/network/ingress/guards/guards_auth_lua.c \
-	agent/network/ingress/guards/guards_headers_lua.c
+	agent/network/ingress/guards/guards_headers_lua.c \
+	agent/network/ingress/guards/targets_lua.c
 nodist_agent_network_ingress_libingress_a_SOURCES = $(ingress_lua_c)
 $(agent_network_ingress_libingress_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 EXTRA_DIST += $(ingress_lua)

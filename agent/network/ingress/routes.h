@@ -81,6 +81,13 @@ struct ingress_secrets {
 	const struct acme_settings *acme_rights; /* NULL: ACME is off. */
 };
 
+/* Which endpoints of a Service get its requests. Zeroed: all. */
+struct ingress_filter {
+	bool (*allows)(void *data, const struct service *service, const struct ip *address,
+		       uint16_t port);
+	void *data;
+};
+
 struct ingress_routes {
 	struct ingress_file *files; /* The maps and, with TLS, the certificates and their list. */
 	size_t file_count;
@@ -101,6 +108,7 @@ struct ingress_routes {
 	bool has_guards;   /* An Ingress has Middlewares, or a route has guards or sessions. */
 	bool has_clients;  /* A host requires client certificates. */
 	struct ingress_prefixes prefixes;
+	struct ingress_filter filter;
 };
 
 /*

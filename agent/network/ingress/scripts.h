@@ -14,5 +14,6 @@ extern const struct bytes ingress_request_lua;
 extern const struct bytes ingress_guards_lua;
 extern const struct bytes ingress_guards_auth_lua;
 extern const struct bytes ingress_guards_headers_lua;
+extern const struct bytes ingress_targets_lua;
 
 #endif

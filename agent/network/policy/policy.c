@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/network/policy/policy_scope.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "base/closing.h"
 #include "base/os/file.h"
@@ -48,7 +49,7 @@ struct policies {
 	struct loop *loop;
 	struct client *client;
 	struct events *events; /* NULL = none. */
-	struct nft *nft;
+	struct nft *nft;       /* NULL: a provider enforces the policies. */
 	struct pod_network *pods;
 	bool v6;
 	char *marker; /* Path of the file that exists while there are policies. */
@@ -63,6 +64,9 @@ struct policies {
 	size_t passed_on; /* Number of requests passed on. */
 	struct loop_timer timer, unknown;
 	bool busy, dirty, refuses;
+	bool was_known; /* All lists have arrived once. */
+	void (*on_change)(void *data);
+	void *data;
 	bool lost; /* The kernel's table may differ from `applied`. */
 	struct loop_later later;
 	struct closing closing;
@@ -152,7 +156,9 @@ static void on_done(struct nft_run *run, struct err *err);
 
 static char *describe_cut(const struct policy_row *row)
 {
-	if (!policy_is_readable(row))
+	scoped_arena a = { 0 };
+
+	if (policy_read_scope(&a, row).unreadable)
 		return mem_strdup("the policy or its podSelector cannot be read; it isolates all "
 				  "pods of its namespace and allows nothing");
 	return mem_printf("the policy has more than %d lists of pods, networks or ports, or an "
@@ -220,7 +226,7 @@ static void on_timer(struct loop_timer *timer)
 
 static void schedule_transaction(struct policies *p, uint64_t ms)
 {
-	if (p->busy || p->refuses)
+	if (p->busy || p->refuses || p->nft == NULL)
 		return;
 	if (!loop_timer_active(&p->timer) || ms == 0)
 		loop_timer_start(&p->timer, ms);
@@ -230,6 +236,8 @@ static void on_rows_changed(struct policies *p)
 {
 	p->dirty = true;
 	schedule_transaction(p, list_empty(&p->waiting) && !p->lost ? PAUSE_MS : 0);
+	if (p->on_change != NULL && !p->refuses)
+		p->on_change(p->data);
 }
 
 static void restore_table(void *data)
@@ -303,7 +311,7 @@ static void update_marker(struct policies *p)
 	bool some = p->rows.rows[POLICY_POLICIES].count > 0;
 	scoped_err struct err *e = NULL;
 
-	if (some == p->marked || (!some && !p->watches[POLICY_POLICIES].synced))
+	if (p->nft == NULL || some == p->marked || (!some && !p->watches[POLICY_POLICIES].synced))
 		return;
 	if (some)
 		e = file_replace_durably(p->marker, BYTES_STR(""), 0644);
@@ -370,6 +378,7 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 		update_marker(p);
 		update_watches(p);
 	}
+	p->was_known |= is_known(p);
 	if (different)
 		on_rows_changed(p);
 }
@@ -489,12 +498,33 @@ struct policies *policies_open(struct loop *loop, struct client *client, struct 
 	p->v6 = v6;
 	p->marker = mem_printf("%s/has-policies", dir);
 	p->marked = access(p->marker, F_OK) == 0;
-	nft_keep(nft, NFT_TABLE_POLICIES, restore_table, p);
 	list_init(&p->waiting);
 	loop_timer_init(&p->timer, loop, on_timer);
 	loop_timer_init(&p->unknown, loop, on_lists_timeout);
+	if (nft == NULL)
+		return p;
+	nft_keep(nft, NFT_TABLE_POLICIES, restore_table, p);
 	begin_watch(p, POLICY_POLICIES);
 	return p;
+}
+
+void policies_subscribe(struct policies *p, void (*on_change)(void *data), void *data)
+{
+	p->on_change = on_change;
+	p->data = data;
+}
+
+bool policies_await(struct policies *p)
+{
+	if (!p->refuses)
+		begin_watch(p, POLICY_POLICIES);
+	return p->was_known && p->rows.site.nodes != NULL;
+}
+
+const struct policy_rows *policies_get_rows(const struct policies *p)
+{
+	ASSERT(p->was_known);
+	return is_known(p) && p->rows.rows[POLICY_POLICIES].count > 0 ? &p->rows : NULL;
 }
 
 void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,

@@ -19,6 +19,7 @@ struct policies;
 /*
  * Borrows all arguments; `events` may be NULL. `pods` connects the pods. v6: they have IPv6 addresses too.
  * dir: an existing directory that survives a reboot.
+ * With `nft` and `pods` NULL a provider enforces the policies, and they are watched only for policies_await.
  */
 struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
 			       struct nft *nft, struct pod_network *pods, const char *dir, bool v6);
@@ -31,6 +32,12 @@ struct proxy_listeners {
 	bool http, https, gateways;
 };
 void policies_set_listeners(struct policies *p, struct proxy_listeners listeners);
+/* Sets the one function that is called when the results of the next two may have changed. */
+void policies_subscribe(struct policies *p, void (*on_change)(void *data), void *data);
+/* Whether the policies have arrived. That stays true. */
+bool policies_await(struct policies *p);
+/* After they have: the rows, until the next change. NULL while no policy is in force. */
+const struct policy_rows *policies_get_rows(const struct policies *p);
 /* Registers a pod that was connected by an earlier run. */
 void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
 			  const struct ip *ips, size_t count);

@@ -73,9 +73,13 @@ static void read_pod(struct policy_row *row, const struct value *pod)
 	value_set_str(a, &row->v, "uid", metadata_uid(a, pod));
 	/* The addresses of a terminated pod may already belong to another one. A pod with hostNetwork
 	 * has none of its own. */
-	if (value_is(phase, "Succeeded") || value_is(phase, "Failed") ||
-	    value_true(value_path(pod, "spec.hostNetwork")))
+	if (value_is(phase, "Succeeded") || value_is(phase, "Failed"))
 		return;
+	if (value_true(value_path(pod, "spec.hostNetwork"))) {
+		if (ips != NULL)
+			value_set(a, &row->v, "hostIPs", value_copy_deep(a, ips));
+		return;
+	}
 	set_address(row, value_get(status, "podIP"));
 	VALUE_FOR(item, ips)
 		set_address(row, value_get(item, "ip"));

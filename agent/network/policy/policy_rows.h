@@ -16,7 +16,7 @@ struct policy_row {
 	const char *ns;
 	const char *uid; /* Of a policy. */
 	bool reported;   /* The policy is cut, which has been reported. */
-	/* The spec of a policy, null if it cannot be decoded; of others { labels, named ports, uid }. */
+	/* The spec of a policy, null if it cannot be decoded; of others { labels, named ports, uid, hostIPs }. */
 	struct value v;
 	/* Of IPv4 and IPv6; "" = none, or shared with the node. */
 	char ips[2][IP_TEXT_MAX];
@@ -62,7 +62,5 @@ void policy_rows_deinit(struct policy_rows *r);
  * content. Equal rows produce equal text. Adds the rows of policies that exceed a limit or cannot be
  * read completely to `cut`, unless that is NULL. */
 void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut);
-/* False: it is unknown which pods the policy selects. */
-bool policy_is_readable(const struct policy_row *row);
 
 #endif

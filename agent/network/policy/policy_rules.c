@@ -17,6 +17,7 @@
 #include <stdio.h>
 
 #include "agent/network/policy/policy_proxy.h"
+#include "agent/network/policy/policy_scope.h"
 #include "api/machinery/selector.h"
 #include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "base/array.h"
@@ -31,14 +32,13 @@
 #define ELEMENT_STEPS 32
 #define SET_STEPS     8192
 
-enum direction { INGRESS, EGRESS };
 static const struct {
-	const char *type, *rules, *peers; /* Field names in the API. */
-	const char *own, *peer;           /* The address to match for the pod and for its peers. */
+	const char *rules, *peers; /* Field names in the API. */
+	const char *own, *peer;    /* The address to match for the pod and for its peers. */
 	const char *chain, *map;
 } words[] = {
-	[INGRESS] = { "Ingress", "ingress", "from", "daddr", "saddr", "in", POLICY_TO_POD },
-	[EGRESS] = { "Egress", "egress", "to", "saddr", "daddr", "out", POLICY_FROM_POD },
+	[POLICY_INGRESS] = { "ingress", "from", "daddr", "saddr", "in", POLICY_TO_POD },
+	[POLICY_EGRESS] = { "egress", "to", "saddr", "daddr", "out", POLICY_FROM_POD },
 };
 
 struct row_list {
@@ -60,9 +60,7 @@ struct matches {
 
 struct policy {
 	const struct policy_row *row;
-	struct selector *selector;
-	bool isolates[2];
-	bool unreadable; /* It isolates all pods of its namespace, and allows nothing. */
+	struct policy_scope scope;
 	bool written[2]; /* Its chain exists. */
 };
 
@@ -130,19 +128,6 @@ static void collect_pods(struct writer *w)
 
 /* ---- peers ---- */
 
-/* Returns false for an invalid selector. The API server admits none. */
-static bool read_selector(struct arena *a, const struct value *v, struct selector **ret)
-{
-	struct err *e;
-
-	*ret = NULL; /* An absent selector matches everything. */
-	if (v == NULL)
-		return true;
-	e = selector_of_guard(a, v, ret);
-	err_free(e);
-	return e == NULL;
-}
-
 struct peer {
 	bool own_namespace, here; /* here: the peer includes the current namespace. */
 	struct selector *namespaces, *pods;
@@ -155,12 +140,6 @@ static bool spend_steps(struct writer *w, size_t steps)
 	w->steps += steps;
 	w->is_cut |= w->steps > (size_t)LIMIT_POLICY_STEPS;
 	return w->steps <= (size_t)LIMIT_POLICY_STEPS;
-}
-
-static size_t count_requirements(const struct value *selector)
-{
-	return value_count(value_get(selector, "matchLabels")) +
-	       value_count(value_get(selector, "matchExpressions"));
 }
 
 static bool includes_namespace(const struct writer *w, const struct policy_row *policy,
@@ -183,12 +162,12 @@ static size_t read_peers(struct writer *w, const struct value *list, struct peer
 		struct peer *p = &peers[n];
 
 		p->own_namespace = ns == NULL;
-		p->steps = 1 + count_requirements(ns) +
-			   count_requirements(value_get(v, "podSelector"));
+		p->steps = 1 + policy_count_requirements(ns) +
+			   policy_count_requirements(value_get(v, "podSelector"));
 		if (value_get(v, "ipBlock") != NULL)
 			continue;
-		if (read_selector(&w->a, ns, &p->namespaces) &&
-		    read_selector(&w->a, value_get(v, "podSelector"), &p->pods))
+		if (policy_read_selector(&w->a, ns, &p->namespaces) &&
+		    policy_read_selector(&w->a, value_get(v, "podSelector"), &p->pods))
 			n++;
 		else
 			w->is_cut = true;
@@ -505,7 +484,7 @@ static void match_other_sources(struct writer *w, const struct value *peers, boo
 		return;
 	admitted = mem_alloc(w->proxies.count + 1);
 	memset(admitted, selects_proxy, w->proxies.count);
-	match_blocks(w, peers, words[INGRESS].peer, admitted, out);
+	match_blocks(w, peers, words[POLICY_INGRESS].peer, admitted, out);
 	match_proxies(w, admitted, out);
 }
 
@@ -520,17 +499,18 @@ static void write_rule_to_proxy(struct writer *w, const struct value *ports,
 				   w->rows->ingress_ports[https]);
 }
 
-static void write_rule(struct writer *w, const struct policy_row *policy, enum direction d,
+static void write_rule(struct writer *w, const struct policy_row *policy, enum policy_direction d,
 		       const struct value *rule)
 {
 	const struct value *list = value_get(rule, words[d].peers),
 			   *ports = value_get(rule, "ports");
 	const struct row_list pods = find_peer_pods(w, policy, list);
-	const struct row_list *destinations = d == INGRESS      ? &w->local
-					      : has_block(list) ? &w->pods
-								: &pods;
+	const struct row_list *destinations = d == POLICY_INGRESS ? &w->local
+					      : has_block(list)   ? &w->pods
+								  : &pods;
 	const bool selects_proxy = policy_proxy_is_selected(w->rows, policy->ns, list),
-		   leads_to_proxy = d == EGRESS && selects_proxy && policy_proxy_runs(w->rows);
+		   leads_to_proxy =
+			   d == POLICY_EGRESS && selects_proxy && policy_proxy_runs(w->rows);
 	const char *port_texts[2 * PROTOCOL_COUNT];
 	struct matches peers = { .items = arena_alloc(&w->a,
 						      (value_count(list) + 2) * sizeof(char *)) },
@@ -540,7 +520,7 @@ static void write_rule(struct writer *w, const struct policy_row *policy, enum d
 		add_match(&peers, "");
 	else if (pods.count > 0)
 		add_match(&peers, match_pods(w, &pods, words[d].peer));
-	if (d == INGRESS)
+	if (d == POLICY_INGRESS)
 		match_other_sources(w, list, selects_proxy, &peers);
 	else
 		match_blocks(w, list, words[d].peer, NULL, &peers);
@@ -559,16 +539,17 @@ static void write_rule(struct writer *w, const struct policy_row *policy, enum d
 }
 
 /* The kernel's time to create sets grows with the square of their number. */
-static void write_policy(struct writer *w, size_t index, enum direction d)
+static void write_policy(struct writer *w, size_t index, enum policy_direction d)
 {
 	struct policy *p = &w->policies[index];
-	const struct value *list = p->unreadable ? NULL : value_get(&p->row->v, words[d].rules);
+	const struct value *list =
+		p->scope.unreadable ? NULL : value_get(&p->row->v, words[d].rules);
 
 	if (p->written[d])
 		return;
 	p->written[d] = true;
 	w->sets_max = w->set_count + LIMIT_POLICY_SETS;
-	w->is_cut = p->unreadable;
+	w->is_cut = p->scope.unreadable;
 	buf_printf(&w->policy_chains, "chain %s_policy%zu {\n", words[d].chain, index);
 	for (size_t i = 0; i < value_count(list) && has_room(w); i++)
 		write_rule(w, p->row, d, value_at(list, i));
@@ -580,13 +561,14 @@ static void write_policy(struct writer *w, size_t index, enum direction d)
 
 /* ---- pods ---- */
 
-static bool policy_selects(const struct policy *p, enum direction d, const struct policy_row *pod)
+static bool policy_selects(const struct policy *p, enum policy_direction d,
+			   const struct policy_row *pod)
 {
-	return p->isolates[d] && strcmp(p->row->ns, pod->ns) == 0 &&
-	       selector_match_labels(p->selector, value_get(&pod->v, "labels"));
+	return p->scope.isolates[d] && strcmp(p->row->ns, pod->ns) == 0 &&
+	       selector_match_labels(p->scope.selector, value_get(&pod->v, "labels"));
 }
 
-static void write_pod(struct writer *w, enum direction d, const struct policy_row *pod)
+static void write_pod(struct writer *w, enum policy_direction d, const struct policy_row *pod)
 {
 	bool isolated = false;
 
@@ -609,39 +591,8 @@ static void write_pod(struct writer *w, enum direction d, const struct policy_ro
 		   pod->ips[w->v6], words[d].chain, w->chain_count++);
 }
 
-static bool read_pod_selector(struct arena *a, const struct policy_row *row, struct selector **ret)
-{
-	return read_selector(a, value_get(&row->v, "podSelector"), ret) &&
-	       row->v.type != VALUE_NULL;
-}
-
-bool policy_is_readable(const struct policy_row *row)
-{
-	scoped_arena a = { 0 };
-	struct selector *selector;
-
-	return read_pod_selector(&a, row, &selector);
-}
-
-/* Without policyTypes, a policy applies to ingress, and to egress if it has egress rules. */
-static void read_policy(struct writer *w, const struct policy_row *row)
-{
-	const struct value *types = value_get(&row->v, "policyTypes");
-	struct policy p = { .row = row };
-
-	p.unreadable = !read_pod_selector(&w->a, row, &p.selector);
-	for (int d = INGRESS; d <= EGRESS; d++) {
-		VALUE_FOR(type, types)
-			p.isolates[d] |= value_is(type, words[d].type);
-		if (value_count(types) == 0)
-			p.isolates[d] = d == INGRESS || row->v.type == VALUE_NULL ||
-					value_get(&row->v, "egress") != NULL;
-	}
-	w->policies[w->policy_count++] = p;
-}
-
-static void write_base_chain(struct writer *w, enum direction d, const char *name, int priority,
-			     struct buf *out)
+static void write_base_chain(struct writer *w, enum policy_direction d, const char *name,
+			     int priority, struct buf *out)
 {
 	if (w->maps[d].len == 0)
 		return;
@@ -669,16 +620,18 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct 
 	policies = sort_rows(&w.a, &r->rows[POLICY_POLICIES]);
 	w.policies = arena_zalloc(&w.a, (policies.count + 1) * sizeof(*w.policies));
 	for (size_t i = 0; i < policies.count; i++)
-		read_policy(&w, policies.items[i]);
+		w.policies[w.policy_count++] =
+			(struct policy){ policies.items[i],
+					 policy_read_scope(&w.a, policies.items[i]) };
 	collect_pods(&w);
 	for (size_t i = 0; i < w.local.count; i++) {
 		if (i > 0 && strcmp(w.local.items[i]->ns, w.local.items[i - 1]->ns) != 0)
 			w.steps = 0;
-		for (int d = INGRESS; d <= EGRESS; d++)
-			write_pod(&w, (enum direction)d, w.local.items[i]);
+		for (int d = POLICY_INGRESS; d <= POLICY_EGRESS; d++)
+			write_pod(&w, (enum policy_direction)d, w.local.items[i]);
 	}
-	ingress = w.maps[INGRESS].len > 0;
-	egress = w.maps[EGRESS].len > 0;
+	ingress = w.maps[POLICY_INGRESS].len > 0;
+	egress = w.maps[POLICY_EGRESS].len > 0;
 	policy_proxies_write_source(&w.proxies, &source);
 	/* Adds the table first, so that deleting it cannot fail. */
 	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\n", w.ip, w.ip);
@@ -688,8 +641,8 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct 
 		policy_proxies_write_peers(&w.proxies, ingress, egress, out);
 		buf_add(out, w.policy_chains.data, w.policy_chains.len);
 		buf_add(out, w.chains.data, w.chains.len);
-		write_base_chain(&w, EGRESS, "egress", -4, out);
-		write_base_chain(&w, INGRESS, "ingress", -3, out);
+		write_base_chain(&w, POLICY_EGRESS, "egress", -4, out);
+		write_base_chain(&w, POLICY_INGRESS, "ingress", -3, out);
 		buf_add(out, source.data, source.len);
 		policy_proxies_write_hooks(&w.proxies, ingress, egress, out);
 		buf_add_str(out, "}\n");

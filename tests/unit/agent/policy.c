@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/policy_*.c: the nftables rules for this node's pods. */
-#include "agent/network/policy/policy_rows.h"
+#include "agent/network/policy/policy_scope.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
@@ -394,7 +394,8 @@ TEST(policy, what_cannot_be_read_allows_nothing_and_is_reported)
 			  table[i].isolates_egress);
 		policy_rules(&r, false, &out, &cut);
 		CHECK_INT(cut.count, 1);
-		CHECK_INT(policy_is_readable(map_get(&cut, BYTES_STR("a/p"))), table[i].readable);
+		CHECK_INT(!policy_read_scope(&a, map_get(&cut, BYTES_STR("a/p"))).unreadable,
+			  table[i].readable);
 		map_deinit(&cut);
 		policy_rows_deinit(&r);
 	}

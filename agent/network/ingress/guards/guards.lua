@@ -65,33 +65,6 @@ end
 
 ---- addresses ----
 
-local function expand_groups(text)
-	return (text:gsub("(%x+):?", function(group) return ("0"):rep(4 - #group) .. group end))
-end
-
--- An IP address as 8 or 32 hexadecimal digits; nil for any other text.
-function guards.parse_address(text)
-	text = (text or ""):lower()
-	local a, b, c, d = text:gsub("^::ffff:", ""):match("^(%d%d?%d?)%.(%d%d?%d?)%.(%d%d?%d?)%.(%d%d?%d?)$")
-	if a then
-		local digits = ("%02x%02x%02x%02x"):format(tonumber(a), tonumber(b), tonumber(c), tonumber(d))
-		return #digits == 8 and digits or nil
-	end
-	if #text > 39 or not text:find(":") then
-		return nil
-	end
-	local digits = expand_groups(text)
-	local head, tail = text:match("^(.-)::(.*)$")
-	if head then
-		head, tail = expand_groups(head), expand_groups(tail)
-		digits = head .. ("0"):rep(32 - #head - #tail) .. tail
-	end
-	if #digits ~= 32 or digits:find("%X") then
-		return nil
-	end
-	return (digits:gsub("^00000000000000000000ffff", ""))
-end
-
 function guards.is_in_ranges(address, ranges)
 	for first, last in ranges:gmatch("(%x+)-(%x+)") do
 		if address and #address == #first and address >= first and address <= last then
@@ -121,7 +94,7 @@ end
 
 local function find_last_other(list, excluded)
 	for i = #list, 1, -1 do
-		if not guards.is_in_ranges(guards.parse_address(list[i]), excluded) then
+		if not guards.is_in_ranges(targets.parse_address(list[i]), excluded) then
 			return list[i]
 		end
 	end
@@ -137,7 +110,7 @@ local function find_client(r, p)
 	elseif p.excluded then
 		text = find_last_other(list_forwarded(r), p.excluded)
 	end
-	return mask_ipv6(guards.parse_address(text), tonumber(p.subnet or 128))
+	return mask_ipv6(targets.parse_address(text), tonumber(p.subnet or 128))
 end
 
 function steps.allow(r, ranges, status)

@@ -42,8 +42,8 @@ function steps.server(r, host, port)
 	if (request.get_header(r, "cdn-loop") or ""):find(auth.loop_mark, 1, true) then
 		request.refuse(r, 508, "loop detected")
 	end
-	r.server_port = port
-	if guards.parse_address(host) then
+	r.server_port, r.server_namespace = port, guards.take_parameters(r).namespace
+	if targets.parse_address(host) then
 		r.txn:set_var("txn.guard_ip", host)
 		return true
 	end
@@ -91,11 +91,14 @@ end
 -- Asks the server of the last step "server". Returns only if there is an answer.
 local function ask(r, origin, target, headers, keep_method)
 	local ip = r.txn:get_var("txn.guard_ip")
-	local digits, answer = guards.parse_address(ip), nil
+	local digits, answer = targets.parse_address(ip), nil
 	if not digits then
 		request.refuse(r, 503, "the name of the authentication server is not known")
 	elseif guards.is_in_ranges(digits, own_ranges) then
 		request.refuse(r, 503, "the authentication server has an address of the node itself")
+	end
+	if r.server_namespace then -- A controller of the previous release names none.
+		targets.check(r, r.server_namespace, ip, r.server_port)
 	end
 	local address = auth.make_address(ip, r.server_port)
 	headers["cdn-loop"] = { auth.loop_mark }

@@ -42,10 +42,22 @@ static bool has_avoided_other(const struct service *row, const struct ip *addres
 	return false;
 }
 
+static void filter_endpoints(const struct ingress_filter *f, const struct service *row,
+			     struct backends *b)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < b->cluster_count; i++)
+		if (f->allows == NULL ||
+		    f->allows(f->data, row, &b->cluster[i].address, b->cluster[i].port))
+			b->cluster[kept++] = b->cluster[i];
+	b->cluster_count = kept;
+}
+
 /* With a single server, HAProxy pauses for a second after a failed attempt to connect, even if that went to another
  * server. So the last endpoint beside avoided ones is listed twice. */
-static struct endpoints find_endpoints(const struct services *s, const struct ingress_pool *pool,
-				       struct arena *a)
+static struct endpoints find_endpoints(const struct ingress_slots *slots, const struct services *s,
+				       const struct ingress_pool *pool, struct arena *a)
 {
 	const struct service *row =
 		pool->service == NULL ? NULL : services_get(s, BYTES_STR(pool->service));
@@ -57,6 +69,7 @@ static struct endpoints find_endpoints(const struct services *s, const struct in
 		proxy_backends(s, row, port, 4, a, &b);
 		if (b.cluster_count == 0)
 			proxy_backends(s, row, port, 16, a, &b);
+		filter_endpoints(&slots->filter, row, &b);
 	}
 	if (b.cluster_count == 1 && s->avoided_count > 0 &&
 	    has_avoided_other(row, &b.cluster->address)) {
@@ -138,10 +151,11 @@ static void add_slot(struct ingress_backend_slots *b, const struct backend *endp
 
 /* In HAProxy 2.6.12, an added server sends only one request over each connection of HTTP/2. So such backends
  * begin with spare servers. */
-static void fill_backend(struct ingress_backend_slots *b, const struct services *services)
+static void fill_backend(const struct ingress_slots *s, struct ingress_backend_slots *b,
+			 const struct services *services)
 {
 	scoped_arena a = { 0 };
-	const struct endpoints e = find_endpoints(services, &b->pool, &a);
+	const struct endpoints e = find_endpoints(s, services, &b->pool, &a);
 
 	for (size_t i = 0; i < e.count; i++)
 		add_slot(b, &e.items[i]);
@@ -320,7 +334,7 @@ void ingress_slots_make(struct ingress_slots *s, const struct ingress_routes *ro
 {
 	scoped_buf pools = { 0 };
 
-	*s = (struct ingress_slots){ 0 };
+	*s = (struct ingress_slots){ .filter = routes->filter };
 	count_backends(s, routes, previous);
 	make_backends(s);
 	for (size_t i = 0; i < previous->backend_count; i++) {
@@ -335,7 +349,7 @@ void ingress_slots_make(struct ingress_slots *s, const struct ingress_routes *ro
 	}
 	ingress_slots_assign(s, routes, now_ms);
 	for (size_t i = 0; i < s->backend_count; i++)
-		fill_backend(&s->backends[i], services);
+		fill_backend(s, &s->backends[i], services);
 	write_pools(s, &pools);
 	live_map_init(&s->pools, INGRESS_POOLS_FILE, buf_bytes(&pools));
 }
@@ -375,7 +389,7 @@ bool ingress_slots_are_enough(struct ingress_slots *s, const struct ingress_rout
 			servers = b->count;
 		else if (++kind->wanted > kind->spare_count)
 			return false;
-		if (!can_add_servers(pool) && find_endpoints(services, pool, &a).count > servers)
+		if (!can_add_servers(pool) && find_endpoints(s, services, pool, &a).count > servers)
 			return false;
 	}
 	return s->added_servers <= ADDED_MAX;
@@ -498,7 +512,7 @@ void ingress_slots_update(struct ingress_slots *s, const struct services *servic
 
 		if (b->state == INGRESS_BACKEND_RETIRED && now_ms >= b->retired_until_ms)
 			make_spare(b);
-		e = find_endpoints(services, &b->pool, &a);
+		e = find_endpoints(s, services, &b->pool, &a);
 		while (b->count < e.count && can_add_servers(&b->pool)) {
 			add_server(&u);
 			s->added_servers++;

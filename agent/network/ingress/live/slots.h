@@ -54,7 +54,8 @@ struct ingress_slots {
 	struct ingress_backend_slots *backends; /* The first is "b0". */
 	size_t backend_count, added_servers;
 	struct map kinds;
-	struct live_map pools; /* INGRESS_POOLS_FILE */
+	struct live_map pools;        /* INGRESS_POOLS_FILE */
+	struct ingress_filter filter; /* That of the first routes. */
 };
 
 /*
