@@ -81,7 +81,7 @@ static struct err *replace_own(struct own *o)
 {
 	const struct config *c = o->keeper->config;
 	const char *lock_path = arena_printf(o->a, "%s/ca.key", c->pki);
-	scoped_fd lock = broker_open(lock_path, O_RDONLY | O_CLOEXEC);
+	scoped_fd lock = broker_open(lock_path, O_RDONLY);
 	bool changed;
 
 	if (lock < 0)
