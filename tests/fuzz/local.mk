@@ -269,7 +269,8 @@ fuzz_net_sources = tests/fuzz/fuzz_net.c tests/fuzz/fuzz_net.h tests/sim/stream.
 
 tests_fuzz_fuzz_agent_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_agent_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_agent.c $(fuzz_net_sources) \
-	api/machinery/kubelet/cpus.c agent/runtime/log_entry.c edge/link/messages.c edge/port/gate.c edge/port/target.c
+	tests/sim/stream_handover.c api/machinery/kubelet/cpus.c agent/runtime/log_entry.c edge/link/messages.c edge/port/gate.c \
+	edge/port/target.c
 tests_fuzz_fuzz_agent_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=loop_pipe_open,--wrap=loop_watch_fd
 tests_fuzz_fuzz_agent_LDADD = agent/server/libserver.a api/client/libclient.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_agent_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

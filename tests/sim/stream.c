@@ -23,7 +23,6 @@
 #include "net/conn/conn_error.h"
 #include "net/conn/conn_forward.h"
 #include "net/conn/conn_peer_id.h"
-#include "net/conn/handover.h"
 
 #define WINDOW_BYTES  ((size_t)256 * 1024)
 #define PACKET_BYTES  ((size_t)64 * 1024)
@@ -649,11 +648,6 @@ void conn_set(struct conn *conn, const struct conn_ops *ops, void *data)
 struct loop *conn_loop(const struct conn *conn)
 {
 	return conn->loop;
-}
-
-struct conn_origin *conn_get_origin(const struct conn *conn)
-{
-	return NULL;
 }
 
 const char *conn_peer_id(const struct conn *conn)

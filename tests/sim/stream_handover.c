@@ -10,6 +10,11 @@ struct err *listener_bind(const struct listener_config *config, int *ret_fd)
 	return err_new(ERR_UNIMPLEMENTED, "a simulated machine has no real sockets");
 }
 
+struct conn_origin *conn_get_origin(const struct conn *conn)
+{
+	return NULL;
+}
+
 /* Only a listener that was bound leads to the calls below. */
 
 void conn_set_origin(struct conn *conn, struct conn_origin *origin)
