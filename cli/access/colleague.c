@@ -225,10 +225,8 @@ static struct err *bind_role(const struct account *c, const struct colleague *wh
 	return request_api(c->api, "POST", bindings, &binding, a, &stored);
 }
 
-struct err *colleague_admit(const struct call *call, const struct request_target *api,
-			    struct colleague *c)
+struct err *colleague_check(struct arena *a, const struct request_target *api, struct colleague *c)
 {
-	struct arena *a = call->a;
 	const struct account account = { a, api, OWN_USERS_NAMESPACE, name_account(a, c->user) };
 
 	if (!format_ok(FORMAT_DNS1123_LABEL, BYTES_STR(c->ns)))
@@ -245,7 +243,15 @@ struct err *colleague_admit(const struct call *call, const struct request_target
 			       "with '--namespace', option '--ttl' must be at least 10m");
 	if (c->role == NULL)
 		TRY(find_role(&account, c));
-	TRY(account_check_role(&account, c->role));
+	return account_check_role(&account, c->role);
+}
+
+struct err *colleague_admit(const struct call *call, const struct request_target *api,
+			    struct colleague *c)
+{
+	struct arena *a = call->a;
+	const struct account account = { a, api, OWN_USERS_NAMESPACE, name_account(a, c->user) };
+
 	TRY(prepare_namespace(call, &account, c));
 	TRY(prepare_account(&account));
 	TRY(bind_role(&account, c));

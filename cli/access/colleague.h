@@ -10,10 +10,13 @@
 
 struct colleague {
 	const char *user, *ns;
-	const char *role; /* NULL: the one that the user has there, or `edit`. Set by the call. */
+	const char *role; /* NULL: the one that the user has there, or `edit`. Set by the check. */
 	int64_t ttl_s;
 	struct account_token token; /* The result, for the dashboard. */
 };
+/* Changes nothing. Must precede colleague_admit. */
+struct err *colleague_check(struct arena *a, const struct request_target *api,
+			    struct colleague *c) MUST_CHECK;
 /*
  * Asks as confirm.h does before a role with which the user could become root on a node.
  * A repeated call completes one that was interrupted.

@@ -152,11 +152,35 @@ struct err *ending_prepare(struct ending *e)
 	return NULL;
 }
 
+/* A kubeconfig with a plugin has no credential to compare. */
+static void warn_of_effects(const struct ending *e)
+{
+	Tripod__V1__CredentialsRequest own = TRIPOD__V1__CREDENTIALS_REQUEST__INIT;
+	const char *kubeconfig = e->client.masters.kubeconfig;
+	bool ends_caller = false, deletes_secret = false;
+
+	if (kubeconfig != NULL)
+		err_free(credentials_read_file(e->call->a, kubeconfig, &own));
+	for (size_t i = 0; i < e->plan.ended.n_credential; i++) {
+		const Tripod__V1__Credential *c = e->plan.ended.credential[i];
+
+		deletes_secret |= c->kind == CREDENTIAL_KIND(SECRET) && c->is_in_secret;
+		for (size_t k = 0; k < own.n_held; k++)
+			ends_caller |= strcmp(own.held[k]->id, c->id) == 0;
+	}
+	if (deletes_secret)
+		puts("The Secrets of these tokens are deleted. Create them again for new tokens.");
+	if (ends_caller)
+		puts("Your own kubeconfig is among them. 'tripod user create' on a master gives a "
+		     "new one.");
+}
+
 void ending_print(const struct ending *e)
 {
 	if (e->plan.ended.n_credential > 0) {
 		puts("These credentials end:");
 		credentials_print(e->call->a, &e->plan.ended, false);
+		warn_of_effects(e);
 	}
 	if (e->plan.staying.n_credential > 0) {
 		puts("\nThese were issued for others, and stay valid:");
@@ -221,7 +245,7 @@ static struct err *prepare_again(struct ending *e)
 		state_client_deinit(&e->client);
 		e->client = (struct state_client){ 0 };
 		failure = ending_prepare(e);
-	} while (failure != NULL && e->client.masters.pki != NULL && wait_retry(&w, failure));
+	} while (failure != NULL && wait_retry(&w, failure));
 	return err_wrap(failure, "the credentials have ended, but the command cannot look for ones "
 				 "that were issued meanwhile; repeat it on a master");
 }

@@ -60,7 +60,8 @@ static bool may_be_disguised(struct arena *a, const struct ending_facts *f,
 
 /*
  * Tokens for joining and of `dashboard login` stay in a shell's history or a browser, so their age
- * does not matter. The issuer of such a login is unknown if it is older than the list.
+ * does not matter. The issuer of such a login is unknown if it is older than the list, so after a theft
+ * their whole accounts end (ending.c).
  */
 static bool is_reached(struct arena *a, const struct ending_facts *f, const struct ending_plan *p,
 		       const Tripod__V1__Credential *c)
@@ -71,8 +72,9 @@ static bool is_reached(struct arena *a, const struct ending_facts *f, const stru
 	case CREDENTIAL_KIND(SECRET):
 		return p->may_be_used && reads_namespace(a, f, c->secret);
 	default:
-		if (is_login(c) && c->recorded_s == 0)
-			return reads_namespace(a, f, "kube-system");
+		if (is_login(c) && (c->recorded_s == 0 || f->since_s != ENDING_NEVER) &&
+		    reads_namespace(a, f, "kube-system"))
+			return true;
 		if (c->recorded_s < f->since_s)
 			return is_login(c) && is_from_suspect(p, c);
 		return is_from_suspect(p, c) || may_be_disguised(a, f, p, c);
@@ -98,7 +100,9 @@ static bool end_one(struct arena *a, const struct ending_facts *f, struct ending
 	/* Machines use the same token, and nobody can tell their uses from others. */
 	if (c->kind == CREDENTIAL_KIND(JOIN))
 		return false;
-	if (c->kind != CREDENTIAL_KIND(SECRET))
+	/* The same holds for Secrets, and for the logins of other administrators. */
+	if (c->kind != CREDENTIAL_KIND(SECRET) &&
+	    (!is_login(c) || c->issuer[0] == '\0' || is_from_suspect(p, c)))
 		p->may_be_used |= may_be_used(f, c);
 	return add_suspect(a, p, c) || p->may_be_used != was_used;
 }
@@ -113,8 +117,10 @@ struct ending_plan ending_decide(struct arena *a, const struct ending_facts *f)
 	if (f->user != NULL)
 		value_need_list(a, &p.suspects, f->user);
 	p.may_be_used = f->own->n_credential == 0 && f->since_s != ENDING_NEVER;
-	for (size_t i = 0; i < f->own->n_credential; i++)
+	for (size_t i = 0; i < f->own->n_credential; i++) {
+		p.may_be_used |= may_be_used(f, f->own->credential[i]);
 		end_one(a, f, &p, &ended, f->own->credential[i]);
+	}
 	while (has_grown) {
 		has_grown = false;
 		for (size_t i = 0; i < f->all->n_credential; i++) {

@@ -2,7 +2,7 @@
 /*
  * wiring: `tripod stolen machine` runs the commands that end what a machine's disk gives.
  *
- *   what it had -> question -> machines remove -> each key of disk_keys.h -> what is left for a person
+ *   what it had, and what is left for a person -> question -> machines remove -> each key of disk_keys.h
  *
  * The removal comes first, since a member of the cluster would get the new keys. A repeated command
  * replaces all keys again.
@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "api/server/settings/table.h"
+#include "base/array.h"
 #include "cli/access/credential_client.h"
 #include "cli/access/disk_keys.h"
 #include "cli/access/stolen_tasks.h"
@@ -29,9 +30,11 @@ struct theft {
 	struct request_target api;
 	const Tripod__V1__Machine *machine;
 	enum disk_role role;
+	const char *master_file;    /* Of this machine, since a kubeconfig ends with the old CA. */
 	unsigned rounds[DISK_KEYS]; /* How often each key is replaced. */
 	struct value secrets;       /* Of stolen_find_secrets. */
-	struct value holders;       /* Its keys name the credentials that end with the keys. */
+	Tripod__V1__CredentialsRequest join_tokens;
+	struct value holders; /* Its keys name the credentials that end with the keys. */
 };
 
 /* ---- what it had ---- */
@@ -58,21 +61,28 @@ static struct err *find_role(struct theft *t)
 	return NULL;
 }
 
-static struct err *find_holders(struct theft *t)
+/* The token with which the machine has joined is on its disk too, and nobody knows which one that was. */
+static struct err *find_credentials(struct theft *t)
 {
+	Tripod__V1__CredentialsRequest *tokens = &t->join_tokens;
 	Tripod__V1__CredentialList *valid;
 
-	if (t->role != DISK_MASTER)
-		return NULL;
 	TRY(credentials_list(&t->client, t->a, false, &valid));
 	for (size_t i = 0; i < valid->n_credential; i++) {
-		const Tripod__V1__Credential *c = valid->credential[i];
+		Tripod__V1__Credential *c = valid->credential[i];
+		const char *kind = c->is_in_secret ? arena_printf(t->a,
+								  "delete the Secret %s, and "
+								  "create it again",
+								  c->secret)
+						   : credential_kind_name(c->kind);
 
-		if (c->kind != CREDENTIAL_KIND(JOIN))
-			value_set(t->a, &t->holders,
-				  arena_printf(t->a, "%s (%s)", c->user,
-					       credential_kind_name(c->kind)),
+		if (c->kind == CREDENTIAL_KIND(JOIN)) {
+			ARENA_GROW_BY_COUNT(t->a, tokens->held, tokens->n_held);
+			tokens->held[tokens->n_held++] = c;
+		} else {
+			value_set(t->a, &t->holders, arena_printf(t->a, "%s (%s)", c->user, kind),
 				  value_null());
+		}
 	}
 	return NULL;
 }
@@ -109,6 +119,12 @@ static struct err *plan_keys(struct theft *t)
 	if (t->role == DISK_NODE)
 		return NULL;
 	TRY(masters_find_local(t->call, "needs the private keys of the cluster's CAs", &local));
+	TRY(masters_load_own(&local));
+	if (strcmp(local.own.name, t->machine->member) == 0)
+		return err_new(ERR_CONFLICT,
+			       "%s is this machine: run the command on another master",
+			       local.own.name);
+	t->master_file = arena_strdup(t->a, local.file);
 	TRY(rotation_open(&r));
 	for (enum disk_key key = 0; key < DISK_KEYS; key++)
 		t->rounds[key] = disk_has_key(t->role, key);
@@ -120,9 +136,25 @@ static struct err *plan_keys(struct theft *t)
 
 /* ---- the commands ---- */
 
+/* The tokens of its pods would be valid until these are collected, a minute later. */
+static struct err *remove_machine(struct theft *t)
+{
+	Tripod__V1__CredentialList *revoked;
+	scoped_err struct err *unlisted = NULL;
+
+	if (t->join_tokens.n_held > 0)
+		TRY(credentials_revoke(&t->client, t->a, &t->join_tokens, &revoked));
+	puts("all tokens for 'tripod join' are revoked");
+	TRY(machines_remove(&t->client, t->call, true, t->machine));
+	if (t->machine->node[0] != '\0')
+		unlisted = stolen_delete_pods(t->a, &t->api, t->machine->node);
+	if (unlisted != NULL)
+		progress("warning: its pods keep their tokens for now: %s", unlisted->message);
+	return NULL;
+}
+
 static struct err *run_command(const struct theft *t, const char *command)
 {
-	const char *cluster = call_text(t->call, "cluster");
 	char *rest = arena_strdup(t->a, command), *argv[WORDS_MAX] = { 0 };
 	size_t n = 0;
 
@@ -132,8 +164,7 @@ static struct err *run_command(const struct theft *t, const char *command)
 		return NULL;
 	while (rest != NULL)
 		argv[n++] = strsep(&rest, " ");
-	if (cluster != NULL)
-		argv[n] = arena_printf(t->a, "--cluster=%s", cluster);
+	argv[n] = arena_printf(t->a, "--cluster=%s", t->master_file);
 	return call_run(argv);
 }
 
@@ -179,6 +210,8 @@ static void print_tasks(const struct theft *t)
 			a, "Give new credentials to those who have used these:", &t->holders);
 		stolen_print_task(
 			"Keep the new recovery key, and the old one for earlier backups.");
+		stolen_print_task("For each other node that is down now: run 'tripod reset' there, "
+				  "delete its Node, and join it again.");
 		stolen_print_task("Restart programs that have read the old CA.");
 	} else if (t->role == DISK_WITNESS) {
 		stolen_print_task("Change the values of all Secrets, unless they are encrypted.");
@@ -201,7 +234,6 @@ static struct err *answer_theft(struct theft *t)
 {
 	const char *name = t->call->arguments[0];
 	Tripod__V1__MachineList *found;
-	struct err *e;
 
 	TRY(state_client_init(&t->client, t->call));
 	TRY(machines_check_removal(&t->client, t->call, true, &found));
@@ -211,21 +243,24 @@ static struct err *answer_theft(struct theft *t)
 	if (t->role != DISK_MASTER && t->machine->node[0] != '\0')
 		TRY(stolen_find_secrets(t->a, &t->api, t->machine->node, &t->secrets));
 	TRY(plan_keys(t));
-	TRY(find_holders(t));
+	TRY(find_credentials(t));
+	print_tasks(t); /* Now, since a repeated command no longer finds these names. */
+	putchar('\n');
 	if (call_has(t->call, "dry-run")) {
-		printf("%s would be removed\n", name);
-	} else {
-		TRY(confirm_destruction(t->call, describe_loss(t, name)));
-		TRY(machines_remove(&t->client, t->call, true, t->machine));
+		printf("%s would be removed, and all tokens for 'tripod join' revoked\n", name);
+		return replace_keys(t);
 	}
-	e = replace_keys(t);
-	print_tasks(t); /* Also after an error, since a repeated command finds no holders. */
-	return e;
+	TRY(confirm_destruction(t->call, describe_loss(t, name)));
+	TRY(remove_machine(t));
+	TRY(replace_keys(t));
+	puts("\nThe disk gives no access any more. Now do what is left for you, as listed above.");
+	return NULL;
 }
 
 struct err *run_stolen_machine(struct call *call)
 {
-	struct theft t = { call, call->a, .secrets = value_object(), .holders = value_object() };
+	struct theft t = { call, call->a, .secrets = value_object(), .holders = value_object(),
+			   .join_tokens = TRIPOD__V1__CREDENTIALS_REQUEST__INIT };
 	struct err *e = answer_theft(&t);
 
 	state_client_deinit(&t.client);

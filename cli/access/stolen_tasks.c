@@ -27,6 +27,35 @@ void stolen_print_list(struct arena *a, const char *text, const struct value *ke
 		       terminal_printable(a, arena_text(a, member_key(value_member_at(keys, i)))));
 }
 
+static struct err *list_pods(struct arena *a, const struct request_target *api, const char *node,
+			     struct value *ret)
+{
+	return request_api(api, "GET",
+			   arena_printf(a, "/api/v1/pods?fieldSelector=spec.nodeName%%3D%s", node),
+			   NULL, a, ret);
+}
+
+struct err *stolen_delete_pods(struct arena *a, const struct request_target *api, const char *node)
+{
+	struct value pods, answer;
+
+	TRY(list_pods(a, api, node, &pods));
+	VALUE_FOR(pod, value_get(&pods, "items")) {
+		/* A StatefulSet may have made another pod of this name already. */
+		const struct value same = OBJECT_OF(
+			a, { "uid", value_str(value_cstr(a, value_path(pod, "metadata.uid"))) });
+		const struct value options = OBJECT_OF(a, { "gracePeriodSeconds", value_int(0) },
+						       { "preconditions", same });
+		const char *path = arena_printf(a, "/api/v1/namespaces/%s/pods/%s",
+						metadata_namespace(a, pod), metadata_name(a, pod));
+		scoped_err struct err *e = request_api(api, "DELETE", path, &options, a, &answer);
+
+		if (e != NULL && e->code != ERR_NOT_FOUND && e->code != ERR_CONFLICT)
+			progress("warning: a pod keeps its token for now: %s", e->message);
+	}
+	return NULL;
+}
+
 struct pod_visit {
 	struct arena *a;
 	const char *ns;
@@ -45,10 +74,9 @@ static void add_secret(void *data, enum node_object type, struct bytes name)
 struct err *stolen_find_secrets(struct arena *a, const struct request_target *api, const char *node,
 				struct value *secrets)
 {
-	const char *path = arena_printf(a, "/api/v1/pods?fieldSelector=spec.nodeName%%3D%s", node);
 	struct value pods;
 
-	TRY(request_api(api, "GET", path, NULL, a, &pods));
+	TRY(list_pods(a, api, node, &pods));
 	VALUE_FOR(pod, value_get(&pods, "items"))
 		node_refs_of_pod(pod, add_secret,
 				 &(struct pod_visit){ a, metadata_namespace(a, pod), secrets });

@@ -169,8 +169,10 @@ static struct err *answer_theft(struct ending *e)
 	facts = e->facts;
 	plan = e->plan;
 	ending_print(e);
-	if (!call_has(call, "since") && plan.ended.n_credential > facts.own->n_credential)
-		puts("With '--since', what was issued for others before the theft stays valid.");
+	if (!call_has(call, "since"))
+		puts("\nWithout '--since', all that was ever issued under these names ends, but "
+		     "not "
+		     "what an administrator may have issued under another user's name.");
 	print_changes(e);
 	if (call_has(call, "dry-run")) {
 		print_tasks(call->a, &facts, &plan);

@@ -169,6 +169,8 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 	endpoints[n++] = (struct identity_endpoint){ "tripod", server.host };
 	for (size_t i = 0; given_server == NULL && m->pki != NULL && i < m->count; i++)
 		endpoints[n++] = (struct identity_endpoint){ m->names[i], m->addresses[i] };
+	if (o->colleague.ns != NULL)
+		TRY(colleague_check(o->a, &o->api, &o->colleague));
 	TRY(m->pki == NULL ? request_identity(o) : sign_identity(o, m));
 	if (o->colleague.ns == NULL && o->colleague.role != NULL)
 		TRY(colleague_make_administrator(o->a, &o->api, o->colleague.user));

@@ -34,11 +34,13 @@ struct err *machine_check_removal(const Tripod__V1__Machine *m, const struct sto
 			ERR_CONFLICT,
 			"without %s, the working members would be no majority: see 'tripod status'",
 			m->member);
-	if ((m->member_up || m->node_up) && !even_if_running)
-		return err_new(ERR_CONFLICT,
-			       "%s still counts as running: run 'tripod leave' there, or switch it "
-			       "off and wait until 'tripod machines list' shows it as down",
-			       machine_name(m));
+	if ((m->member_up || m->node_up) && !even_if_running && m->state != MACHINE_STATE(REMOVED))
+		return err_new(
+			ERR_CONFLICT,
+			"%s still counts as running: run 'tripod leave' there, or switch it "
+			"off and wait until 'tripod machines list' shows it as down; 'tripod "
+			"stolen machine --force' removes one that is in other hands",
+			machine_name(m));
 	return NULL;
 }
 

@@ -74,14 +74,16 @@ TEST(ending, follows_what_was_issued_since_the_theft_and_what_could_be_read)
 	} cases[] = {
 		{ 0, "none", "own grandchild colleague login ", "" },
 		{ 3000, "none", "own grandchild login ", "colleague " },
-		{ 0, "", "own grandchild colleague by-account login join web-secret shop-secret ",
+		{ 0, "",
+		  "own grandchild colleague by-account login other-login join web-secret "
+		  "shop-secret ",
 		  "" },
 		{ 3000, "web", "own grandchild by-account login web-secret ", "colleague " },
 		{ 3000, "",
 		  "own grandchild other by-account login other-login join web-secret shop-secret ",
 		  "colleague " },
 		{ 5600, "web", "own login web-secret ", "colleague " },
-		{ 5601, "", "own login join ", "colleague " },
+		{ 5601, "", "own login other-login join ", "colleague " },
 		{ ENDING_NEVER, "", "own login join ", "colleague " },
 		{ ENDING_NEVER, "web", "own login ", "colleague " },
 	};
