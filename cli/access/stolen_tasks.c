@@ -42,8 +42,7 @@ struct err *stolen_delete_pods(struct arena *a, const struct request_target *api
 	TRY(list_pods(a, api, node, &pods));
 	VALUE_FOR(pod, value_get(&pods, "items")) {
 		/* A StatefulSet may have made another pod of this name already. */
-		const struct value same = OBJECT_OF(
-			a, { "uid", value_str(value_cstr(a, value_path(pod, "metadata.uid"))) });
+		const struct value same = OBJECT_OF(a, { "uid", value_str(metadata_uid(a, pod)) });
 		const struct value options = OBJECT_OF(a, { "gracePeriodSeconds", value_int(0) },
 						       { "preconditions", same });
 		const char *path = arena_printf(a, "/api/v1/namespaces/%s/pods/%s",
