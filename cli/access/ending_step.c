@@ -18,11 +18,15 @@ static bool add_suspect(struct arena *a, struct ending_plan *p, const Tripod__V1
 	return is_new;
 }
 
-/* One without a record may have been used before the masters kept a list. */
+/*
+ * One without a record may have been used before the masters kept a list. The first use of a new one
+ * may not have reached this master yet.
+ */
 static bool may_be_used(const struct ending_facts *f, const Tripod__V1__Credential *c)
 {
-	return f->since_s != ENDING_NEVER &&
-	       ((c->recorded_s == 0 && c->used_s == 0) || c->used_s + USE_DELAY_S >= f->since_s);
+	const int64_t last_s = max(c->used_s, c->recorded_s);
+
+	return f->since_s != ENDING_NEVER && (last_s == 0 || last_s + USE_DELAY_S >= f->since_s);
 }
 
 /* `place`: "NAMESPACE" or "NAMESPACE/NAME". */

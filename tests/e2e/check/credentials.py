@@ -141,6 +141,12 @@ def revoke(*words):
     confirm("credentials", "revoke", *words)
 
 
+def delete_user(c):
+    """An unrecorded certificate makes its user known by its first use, of which the other masters learn later."""
+    assert until_ok(20, lambda: listed("--user", c.user))
+    confirm("user", "delete", c.user)
+
+
 WAYS = {
     "id": lambda c: revoke(listed("--user", c.user)[0]["id"][:12]),
     "file": lambda c: revoke("--file", c.file),
@@ -149,7 +155,7 @@ WAYS = {
     "account": lambda c: must(ADMIN.request("DELETE", c.account)),
     "secret": lambda c: must(ADMIN.request("DELETE", c.secret)),
     # These come last, since they also end tokens for joining and in Secrets.
-    "user-delete": lambda c: confirm("user", "delete", c.user),
+    "user-delete": delete_user,
     "stolen": lambda c: confirm("stolen", "kubeconfig", c.file, "--since", "1s"),
 }
 REVOKE = ["id", "file", "user"]
