@@ -223,11 +223,16 @@ static bool reaches(struct real *r, size_t from, size_t to)
 	return false;
 }
 
+static void wait_for_reach(struct real *r, size_t from, size_t to, bool wanted)
+{
+	for (int i = 0; i < 3000 && reaches(r, from, to) != wanted; i++)
+		usleep(10000);
+	CHECK(reaches(r, from, to) == wanted);
+}
+
 static void wait_until_reached(struct real *r, size_t from, size_t to)
 {
-	for (int i = 0; i < 3000 && !reaches(r, from, to); i++)
-		usleep(10000);
-	CHECK(reaches(r, from, to));
+	wait_for_reach(r, from, to, true);
 }
 
 /* The member has an expired certificate, as after a year. */
@@ -259,11 +264,13 @@ TEST(store_real, an_expiring_certificate_is_renewed_while_the_member_runs)
 	begin(&r);
 	for (size_t i = 0; i < MEMBERS; i++)
 		wait_until_reached(&r, i, (i + 1) % MEMBERS);
+	wait_until_reached(&r, 0, 2);
 	CHECK_OK(store_identity_renew(r.stores[0], &renewed));
 	CHECK(!renewed);
 	let_certificate_end(&r, 0);
 	/* Existing connections are not affected; new ones are refused. */
 	real_close(&r, 1);
+	wait_for_reach(&r, 0, 1, false); /* Its thread may notice the end only later. */
 	real_open(&r, 1);
 	wait_until_reached(&r, 1, 2);
 	CHECK(reaches(&r, 0, 2));
