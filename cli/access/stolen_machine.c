@@ -34,7 +34,8 @@ struct theft {
 	unsigned rounds[DISK_KEYS]; /* How often each key is replaced. */
 	struct value secrets;       /* Of stolen_find_secrets. */
 	Tripod__V1__CredentialsRequest join_tokens;
-	struct value holders; /* Its keys name the credentials that end with the keys. */
+	struct value
+		holders; /* An object with a member for each user who needs a new credential. */
 };
 
 /* ---- what it had ---- */
@@ -87,7 +88,7 @@ static struct err *find_credentials(struct theft *t)
 	return NULL;
 }
 
-/* A new key would turn backups or encryption on. [fields: unchecked] */
+/* Skips the keys of backups and encryption while those are off; a new key could turn them on. [fields: unchecked] */
 static struct err *spare_unused_keys(struct theft *t)
 {
 	struct value answer;
@@ -188,14 +189,18 @@ static struct err *replace_keys(const struct theft *t)
 
 /* ---- for a person ---- */
 
-static const char *describe_loss(const struct theft *t, const char *name)
+static const char *describe_loss(const struct theft *t, const char *name, size_t last_copies)
 {
+	const char *volumes =
+		last_copies > 0 ? ", with the last copy of each claim that is named above" : "";
+
 	if (t->role != DISK_MASTER)
-		return arena_printf(t->a, "this removes %s for good", name);
-	return arena_printf(t->a,
-			    "this removes %s for good, and ends all kubeconfigs and tokens; nodes "
-			    "that are down must join again",
-			    name);
+		return arena_printf(t->a, "this removes %s for good%s", name, volumes);
+	return arena_printf(
+		t->a,
+		"this removes %s for good%s, and ends all kubeconfigs and tokens; nodes "
+		"that are down must join again",
+		name, volumes);
 }
 
 static void print_tasks(const struct theft *t)
@@ -218,7 +223,7 @@ static void print_tasks(const struct theft *t)
 	}
 	if (t->role != DISK_NODE)
 		stolen_print_task(
-			"Look for changes that nobody of you has made: tripod history -A");
+			"Look for changes that your team has not made: tripod history -A");
 	if (t->role != DISK_MASTER && t->machine->node[0] != '\0') {
 		stolen_print_list(a, "Change the values of the Secrets of its pods:", &t->secrets);
 		stolen_print_task(
@@ -250,10 +255,11 @@ static struct err *answer_theft(struct theft *t)
 		printf("%s would be removed, and all tokens for 'tripod join' revoked\n", name);
 		return replace_keys(t);
 	}
-	TRY(confirm_destruction(t->call, describe_loss(t, name)));
+	TRY(confirm_destruction(t->call, describe_loss(t, name, found->n_last_copy)));
 	TRY(remove_machine(t));
 	TRY(replace_keys(t));
-	puts("\nThe disk gives no access any more. Now do what is left for you, as listed above.");
+	puts("\nThe machine is removed. The Secrets that it had stay valid until you change them, "
+	     "see above.");
 	return NULL;
 }
 

@@ -5,7 +5,10 @@
 
 #include <pwd.h>
 
-/* Follows those of base/os/jail.h. Rules know HAProxy by its user, and many pods with hostNetwork run as nobody. */
+/*
+ * The next user ID after those of base/os/jail.h. The nftables rules recognize HAProxy by its user, so it
+ * cannot be `nobody`, as which many pods with hostNetwork run.
+ */
 #define INGRESS_OWN_ID 65527
 
 struct ingress_user {

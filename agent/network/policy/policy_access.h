@@ -3,8 +3,8 @@
  * What a pod of a namespace could connect to, by TCP. HAProxy asks this before it connects to an address that a
  * namespace has chosen, since the kernel sees only the proxy. Pure; one thread.
  *
- * Whoever writes routes can also give a pod any labels. So a connection is allowed if the policies allow it for
- * some labels. A namespace always reaches its own pods.
+ * A user who may write routes can usually also start a pod with any labels. So a connection is allowed if the
+ * policies would allow it for a pod with some set of labels. A namespace always reaches its own pods.
  */
 #ifndef AGENT_NETWORK_POLICY_POLICY_ACCESS_H
 #define AGENT_NETWORK_POLICY_POLICY_ACCESS_H

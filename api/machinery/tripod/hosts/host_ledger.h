@@ -36,7 +36,7 @@ void host_ledger_deinit(struct host_ledger *l);
 /* The head of a list, by next_of_host; NULL = none. */
 struct host_entry *host_ledger_list(const struct host_ledger *l, const char *host);
 struct host_entry *host_ledger_find(const struct host_ledger *l, const char *host, const char *ns);
-/* The texts are copied. NULL: there is no room. */
+/* Copies the strings. Returns NULL if the entry would exceed a size limit of the ledger. */
 struct host_entry *host_ledger_add(struct host_ledger *l, const char *host, struct host_user user);
 /* In the arena. */
 struct bytes host_ledger_write(const struct host_ledger *l);
