@@ -411,6 +411,10 @@ static struct explanation explain_waiting(const struct judge *j, const struct va
 static void judge_pending(struct judge *j, const struct value *claim)
 {
 	const char *name = health_name_object(j->a, claim);
+	const struct value *record =
+		judge_find(j, "replicatedvolumes", "",
+			   arena_printf(j->a, "pvc-%s", metadata_uid(j->a, claim)));
+	const char *detail = judge_text(j, judge_event(j, claim), "message");
 	const struct value *class =
 		judge_find(j, "storageclasses", "", judge_text(j, claim, "spec.storageClassName"));
 	struct explanation why;
@@ -421,13 +425,20 @@ static void judge_pending(struct judge *j, const struct value *claim)
 	    value_empty(value_path(claim, "spec.volumeName")) &&
 	    metadata_annotation(claim, "volume.kubernetes.io/selected-node") == NULL) {
 		why = explain_waiting(j, claim, class);
+	} else if (value_is(value_path(record, "status.phase"), "Pending") &&
+		   value_empty(value_path(record, "spec.source"))) {
+		why = (struct explanation){
+			"the claim waits until two nodes have a copy of its volume",
+			"make room on two nodes that can have replicated volumes"
+		};
+		detail = judge_text(j, record, "status.message");
 	} else {
 		why = explain_pending(j, claim, class);
 	}
 	if (why.text == NULL)
 		return;
 	JUDGE(j, ClaimPending, WARNING, name, why.text, judge_describe(j, why.advice, "pvc", claim),
-	      judge_text(j, judge_event(j, claim), "message"));
+	      detail);
 	judge_blame(j, "claim", name);
 }
 

@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 
-/* A kept volume lasts at least so long, unless its file system is about to fill. */
+/* For so long, a copy waits for the room of unused images before it asks for that of kept volumes. */
 #define SPACE_KEPT_MIN_MS 600000
 
 enum space_unit { SPACE_BYTES, SPACE_INODES, SPACE_UNITS };
@@ -71,7 +71,7 @@ enum space_action space_next_action(const struct space_account *s, enum space_ac
 /* What kept volumes are to free: for a disk that is about to fill, or for a copy. */
 struct space_need {
 	uint64_t amount; /* 0 = nothing. */
-	bool is_urgent;  /* A part of the amount helps too, and no minimum time applies. */
+	bool is_urgent;  /* A part of the amount helps too, and their data may be erased. */
 };
 struct space_need space_find_need(const struct space_account *s, enum space_action from);
 bool space_would_help(struct space_need need, uint64_t freed);

@@ -5,6 +5,9 @@
  *
  * The node says how much it lacks and what each volume takes. Only the masters know which volumes
  * are held, how old they are, and which have other copies.
+ *
+ * Only a disk that is about to fill costs data. A copy, even the second one of a volume in use, gets
+ * no more than the room of spare copies, and otherwise waits.
  */
 #include "api/machinery/space/disks.h"
 #include "api/machinery/text_format.h"
@@ -20,14 +23,14 @@
 #define ROUND_VOLUMES_MAX 128
 #define ERASE_S           120   /* By then a node that does not answer is no longer ready. */
 #define OUTDATED_MS       30000 /* A node renews its request every 10 s. */
-/* The minimum time if a claim of the same name waits: a controller has repaired a mistake. */
+#define RECENT_MS         600000
+/* A deletion is recent for longer if a claim of the same name waits: it was probably a mistake. */
 #define RECREATED_MS 3600000
 
 /* Times are monotonic. */
 struct room_memory {
 	uint64_t next_ms;
 	uint64_t outdated_ms; /* Since when requests name a volume that is gone; 0: they do not. */
-	bool has_warned;
 };
 
 /* What freeing the room of a volume costs, the least first. */
@@ -35,7 +38,7 @@ enum cost {
 	COST_NONE, /* Its copy on the node is already being removed. */
 	COST_COPY, /* Another copy stays. */
 	COST_DATA,
-	COST_RECENT_DATA, /* The minimum time has not passed. */
+	COST_RECENT_DATA, /* Its undo is the most likely. */
 };
 
 struct candidate {
@@ -68,12 +71,12 @@ static const struct cache_row *find_new_claim(struct reconcile *rc, struct arena
 			 value_get_cstr(a, ref, "namespace"), value_get_cstr(a, ref, "name"));
 }
 
-/* The stored count bounds the wait if the date was set back. */
+/* The stored count bounds the age if the date was set back. */
 static enum cost assess_data(struct reconcile *rc, struct arena *a, const struct cache_row *row,
 			     const struct value *kept)
 {
 	const struct cache_row *claim = find_new_claim(rc, a, kept);
-	const int64_t least_ms = claim != NULL && !claim->ready ? RECREATED_MS : SPACE_KEPT_MIN_MS;
+	const int64_t least_ms = claim != NULL && !claim->ready ? RECREATED_MS : RECENT_MS;
 	const int64_t age_ms = max((reconcile_now_s(rc) - row->created_s) * 1000,
 				   value_integer(value_path(kept, "spec.elapsedMilliseconds")));
 
@@ -87,17 +90,12 @@ static bool assess_copy(struct reconcile *rc, struct arena *a, struct candidate 
 	const struct value *object = row != NULL ? cache_read(a, row) : NULL;
 	const struct replicated_record r = replicated_read(a, object);
 	const struct volume_copy *own = replicated_copy_on(&r, rc->name);
-	struct loss loss = { LOSS_OF_DATA, LOSS_FOR_ROOM,
-			     .is_disputed = replicated_is_disputed(&r) };
 
 	if (own == NULL)
 		return false;
-	COPIES_FOR(other, &r)
-		loss.other_copies += other != own && other->state == COPY_CURRENT &&
-				     replicated_is_present(other) && !other->is_retiring;
 	if (own->state == COPY_REMOVED || volume_note(object, REPLICATED_REPLACE_NOTE) != NULL)
 		c->cost = COST_NONE;
-	else if (loss_judge(&loss) == LOSS_ALLOWED && own->predecessor == 0)
+	else if (replicated_is_spare(&r, own))
 		c->cost = own->is_retiring ? COST_NONE : COST_COPY;
 	return true;
 }
@@ -253,18 +251,9 @@ static void give_up_copy(struct reconcile *rc, const struct candidate *c, const 
 						     c->row->name, why) };
 }
 
-static void announce_purge(struct reconcile *rc, const struct candidate *c, const char *why)
-{
-	plan_event(rc->plan, find_subject(rc, c->row), EVENT_WARNING, "VolumePurgePending",
-		   arena_printf(rc->arena,
-				"the kept volume %s will soon be erased: %s; 'tripod undo' returns "
-				"it, and 'tripod volumes purge' frees the room now",
-				c->row->name, why));
-}
-
 /* Returns whether room is being freed. */
-static bool answer_request(struct reconcile *rc, struct room_memory *memory,
-			   const struct space_request *request, const char *note)
+static bool answer_request(struct reconcile *rc, const struct space_request *request,
+			   const char *note)
 {
 	const struct candidates all = list_candidates(rc, request, note);
 	const char *why = arena_printf(rc->arena, "node %s needs the room", rc->name);
@@ -279,13 +268,8 @@ static bool answer_request(struct reconcile *rc, struct room_memory *memory,
 	ASSERT(count > 0);
 	dearest = chosen[count - 1].data;
 	/* The others would not be enough, so they wait too. */
-	if (dearest->cost == COST_RECENT_DATA && !request->need.is_urgent) {
-		for (size_t i = 0; i < count && !memory->has_warned; i++)
-			if (((const struct candidate *)chosen[i].data)->cost >= COST_DATA)
-				announce_purge(rc, chosen[i].data, why);
-		memory->has_warned = true;
+	if (dearest->cost >= COST_DATA && !request->need.is_urgent)
 		return false;
-	}
 	for (size_t i = 0; i < count; i++) {
 		const struct candidate *c = chosen[i].data;
 
@@ -334,8 +318,7 @@ static void answer_node(struct reconcile *rc, struct room_memory *memory, const 
 		return;
 	/* One at a time, since both may be about the same file system. */
 	for (size_t i = 0; i < ARRAY_SIZE(notes); i++) {
-		if (requests[i].need.amount > 0 &&
-		    answer_request(rc, memory, &requests[i], notes[i])) {
+		if (requests[i].need.amount > 0 && answer_request(rc, &requests[i], notes[i])) {
 			*memory = (struct room_memory){ 0 };
 			return;
 		}

@@ -15,6 +15,7 @@
 #include "ctrl/volume/replicated/replicated_decide.h"
 
 #include "api/machinery/tripod/kept_volume.h"
+#include "api/machinery/tripod/loss.h"
 
 #define FAILING_S 30 /* Then a copy is given up whose node works, but cannot create or find it. */
 /* A node that reports nothing has this long to create a copy, and the time for its zeros. */
@@ -68,6 +69,17 @@ bool replicated_awaits_data(const struct replicated_record *r)
 		if (c->state == COPY_CURRENT && c->bytes == 0 && !c->is_away && !has_no_data(c))
 			return false;
 	return replicated_count_readable(r) >= 2;
+}
+
+bool replicated_is_spare(const struct replicated_record *r, const struct volume_copy *c)
+{
+	struct loss loss = { LOSS_OF_DATA, LOSS_FOR_ROOM,
+			     .is_disputed = replicated_is_disputed(r) };
+
+	COPIES_FOR(other, r)
+		loss.other_copies += other != c && other->state == COPY_CURRENT &&
+				     replicated_is_present(other) && !other->is_retiring;
+	return loss_judge(&loss) == LOSS_ALLOWED && c->predecessor == 0;
 }
 
 /* The writer for a volume without a pod; "" = none. */
@@ -724,11 +736,45 @@ static void describe_fill(struct buf *out, const struct replicated_record *r,
 			   r->source);
 }
 
+/* The node has no room for this volume, but would have without the data of deleted claims. */
+static bool awaits_purge(const struct replicated_record *r, const struct replicated_situation *s,
+			 const struct replicated_node *n, bool lacks_place)
+{
+	const struct volume_copy *c = replicated_copy_on(r, n->name);
+	struct replicated_node purged = *n;
+
+	if (n->purge_bytes == 0)
+		return false;
+	if (c != NULL && fails_to_grow(r, c))
+		return n->free_bytes + n->purge_bytes >= r->bytes - c->bytes;
+	purged.free_bytes += n->purge_bytes;
+	if (c != NULL)
+		return (c->bytes == 0 && has_no_data(c)) ||
+		       (lacks_place && c->state == COPY_STALE && !has_room(r, s, n) &&
+			has_room(r, s, &purged));
+	return lacks_place && can_take_copy(r, s, &purged);
+}
+
+static void describe_kept_room(struct buf *out, const struct replicated_record *r,
+			       const struct replicated_situation *s, bool lacks_place)
+{
+	for (const struct replicated_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+		if (!awaits_purge(r, s, n, lacks_place))
+			continue;
+		buf_printf(out,
+			   "; node %s keeps the data of deleted claims until it expires: 'tripod "
+			   "volumes kept' lists it, and 'tripod volumes purge' frees its room now",
+			   n->name);
+		return;
+	}
+}
+
 void replicated_describe(struct arena *a, struct replicated_record *r,
 			 const struct replicated_situation *given)
 {
 	const struct replicated_situation assessed = assess_growth(r, given), *s = &assessed;
 	const struct census n = count_copies(r, s);
+	const bool lacks_place = n.wanted < r->wanted_copies && choose_node(r, s) == NULL;
 	scoped_buf text = { 0 };
 
 	if (s->is_kept) {
@@ -757,8 +803,7 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 				   c->node);
 		else if (c->state != COPY_REMOVED || s->is_deleted)
 			describe_copy(&text, c, n.sources == 0 && c->state == COPY_CURRENT);
-		if (n.wanted < r->wanted_copies && lacks_place_for_successor(r, c, s) &&
-		    choose_node(r, s) == NULL && replicated_may_lose(r, c))
+		if (lacks_place && lacks_place_for_successor(r, c, s) && replicated_may_lose(r, c))
 			buf_printf(
 				&text,
 				"; to overwrite it, add the annotation " REPLICATED_OVERWRITE_NOTE
@@ -769,9 +814,11 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		buf_add_str(&text, "; no node of the cluster has a current copy: "
 				   "'tripod volumes restore --lost' restores a backup, and 'tripod "
 				   "volumes salvage' accepts a stale copy");
-	else if (n.wanted < r->wanted_copies && !s->is_deleted && choose_node(r, s) == NULL)
+	else if (lacks_place && !s->is_deleted)
 		buf_printf(&text, "; no further node can take a copy of %lld MiB",
 			   (long long)(size_of_new_copy(r, s) >> 20));
+	if (!s->is_deleted && (s->is_new || n.sources > 0))
+		describe_kept_room(&text, r, s, lacks_place);
 	if (has_outgrown_claim(r))
 		buf_printf(&text,
 			   "; the current copies have %lld MiB: expand the claim to that size",

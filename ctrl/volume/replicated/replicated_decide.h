@@ -15,7 +15,8 @@ struct replicated_node {
 	bool is_evacuating; /* Its copies are to move. */
 	int64_t free_bytes; /* For new copies. */
 	bool is_closed; /* It keeps and renews its copies, but gets no further one at present. */
-	int64_t kept_bytes; /* The part of free_bytes that kept volumes would have to give up. */
+	int64_t kept_bytes;  /* The part of free_bytes that spare copies of kept volumes take. */
+	int64_t purge_bytes; /* What purging the data of deleted claims would add to free_bytes. */
 };
 
 struct replicated_situation {
@@ -43,6 +44,8 @@ struct replicated_situation {
 int64_t replicated_count_readable(const struct replicated_record *r);
 /* Its copies exist, and still lack the data of spec.source. */
 bool replicated_awaits_data(const struct replicated_record *r);
+/* Of a kept volume: its data outlasts the removal of this copy. */
+bool replicated_is_spare(const struct replicated_record *r, const struct volume_copy *c);
 
 /* Changes the record. Returns the time at which to decide again if nothing happens, or INT64_MAX. */
 int64_t replicated_decide(struct replicated_record *r, const struct replicated_situation *s);

@@ -31,12 +31,16 @@ struct upkeep {
 
 /* ---- nodes ---- */
 
+/* All room of kept volumes counts as taken, until count_other_volumes finds spare copies. */
 static struct replicated_node read_node(struct arena *a, const struct cache_row *row)
 {
 	scoped_arena scratch = { 0 };
 	const struct value *node = cache_read(&scratch, row);
 	const bool takes_copies = row->ready && node_unreachable(node) == NULL &&
 				  !value_true(value_path(node, "spec.unschedulable"));
+	const int64_t offered = max(provisioner_bytes(volume_note(node, REPLICATED_FREE_NOTE)), 0),
+		      kept = min(max(provisioner_bytes(volume_note(node, KEPT_BYTES_NOTE)), 0),
+				 offered);
 
 	return (struct replicated_node){
 		.name = row->name,
@@ -44,31 +48,73 @@ static struct replicated_node read_node(struct arena *a, const struct cache_row 
 		.is_lost = replicated_lost_since(node) != 0 ||
 			   !cache_has_label(row, REPLICATED_NODE_LABEL, NULL),
 		.is_evacuating = volume_note(node, REPLICATED_EVACUATE_NOTE) != NULL,
-		.free_bytes = max(provisioner_bytes(volume_note(node, REPLICATED_FREE_NOTE)), 0),
-		.kept_bytes = max(provisioner_bytes(volume_note(node, KEPT_BYTES_NOTE)), 0),
+		.free_bytes = offered - kept,
+		.purge_bytes = kept,
 		.is_closed = !takes_copies,
 	};
 }
 
-/* The annotation of a node does not count the copies that it has yet to create. */
-static void subtract_promised(struct reconcile *rc, struct replicated_node *nodes, size_t count)
+/* What the records say about the copies of one node. */
+struct node_copies {
+	int64_t promised_bytes;          /* Not created yet, and so not counted by the node. */
+	int64_t kept_bytes, spare_bytes; /* The second is a part of the first. */
+};
+
+static bool is_volume_held(struct reconcile *rc, struct arena *a, const char *volume)
 {
+	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_KEPT_VOLUME), "", volume);
+
+	return row != NULL && value_true(value_path(cache_read(a, row), "spec.held"));
+}
+
+static void count_copy(const struct replicated_record *r, const struct volume_copy *c, bool is_held,
+		       struct node_copies *sum)
+{
+	const int64_t bytes = min(c->bytes, REPLICATED_BYTES_MAX);
+
+	if (c->state == COPY_REMOVED)
+		return;
+	if (bytes == 0)
+		sum->promised_bytes += replicated_joining_bytes(r);
+	if (bytes <= 0 || strcmp(r->phase, KEPT_PHASE) != 0)
+		return;
+	sum->kept_bytes += bytes;
+	if (!is_held && replicated_is_spare(r, c))
+		sum->spare_bytes += bytes;
+}
+
+static void correct_room(struct replicated_node *n, const struct node_copies *sum)
+{
+	/* A node that is too full reports only the part of its kept volumes that copies could use. */
+	const int64_t overdrawn = n->free_bytes == 0 ? max(sum->kept_bytes - n->purge_bytes, 0) : 0;
+
+	n->kept_bytes = min(max(sum->spare_bytes - overdrawn, 0), n->purge_bytes);
+	n->purge_bytes -= n->kept_bytes;
+	n->free_bytes += n->kept_bytes - sum->promised_bytes;
+}
+
+static void count_other_volumes(struct reconcile *rc, struct replicated_node *nodes, size_t count)
+{
+	struct node_copies *sums = arena_alloc(rc->arena, count * sizeof(*sums));
 	scoped_arena scratch = { 0 };
 	struct cache_cursor at;
 
+	memset(sums, 0, count * sizeof(*sums));
 	for (const struct cache_row *v =
 		     cache_first(reconcile_kind(rc, KIND_REPLICATED_VOLUME), &at);
 	     v != NULL; v = cache_next(&at)) {
 		const struct replicated_record r =
 			replicated_read(&scratch, cache_read(&scratch, v));
+		const bool held = is_volume_held(rc, &scratch, v->name);
 
 		COPIES_FOR(c, &r)
-			for (size_t i = 0; c->bytes == 0 && c->state != COPY_REMOVED && i < count;
-			     i++)
+			for (size_t i = 0; i < count; i++)
 				if (strcmp(nodes[i].name, c->node) == 0)
-					nodes[i].free_bytes -= replicated_joining_bytes(&r);
+					count_copy(&r, c, held, &sums[i]);
 		arena_reset(&scratch);
 	}
+	for (size_t i = 0; i < count; i++)
+		correct_room(&nodes[i], &sums[i]);
 }
 
 /* Reading all nodes and volumes costs too much for the usual run, which places no copy. */
@@ -86,8 +132,8 @@ static void list_nodes(struct upkeep *u, bool all)
 		ARENA_GROW(u->rc->arena, nodes, count, cap);
 		nodes[count++] = read_node(u->rc->arena, n);
 	}
-	if (all)
-		subtract_promised(u->rc, nodes, count);
+	if (all && count > 0)
+		count_other_volumes(u->rc, nodes, count);
 	u->situation.nodes = nodes;
 	u->situation.node_count = count;
 }

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kept volumes of deleted claims, with local-path as the example. */
-#include "api/machinery/space/account.h"
 #include "base/limits.h"
 #include "ctrl/volume/kept/kept.h"
 #include "ctrl/volume/local_path/local_path.h"
 #include "tests/unit/ctrl/world.h"
 
-#define HISTORY_MS 600000
-#define HOUR_MS    INT64_C(3600000)
-#define KEPT       "keptvolumes.tripod.io"
-#define RESTORED   "'tripod.io/filled-from':'old'"
+#define HISTORY_MS      600000
+#define HOUR_MS         INT64_C(3600000)
+#define RECENT_MS       600000
+#define KEPT            "keptvolumes.tripod.io"
+#define RESTORED        "'tripod.io/filled-from':'old'"
+#define URGENT(volumes) "{'lacking':1,'urgent':true,'volumes':{" volumes "}}"
 
 static void put_node(struct world *w, const char *name, const char *notes)
 {
@@ -66,6 +67,23 @@ static bool has_called(struct world *w, const char *action, const char *volume)
 
 	return memmem(w->client.transcript.data, w->client.transcript.len, path, strlen(path)) !=
 	       NULL;
+}
+
+/* `request` is JSON with single quotes. */
+static void ask_node_for_room(struct world *w, const char *node, const char *request)
+{
+	scoped_buf text = { 0 };
+
+	for (const char *c = request; *c != '\0'; c++)
+		buf_printf(&text, "%s%c", *c == '\'' ? "\\" : "", *c);
+	put_node(w, node,
+		 arena_printf(&w->arena, "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'%.*s'",
+			      BYTES_ARGS(buf_bytes(&text))));
+}
+
+static void ask_for_room(struct world *w, const char *request)
+{
+	ask_node_for_room(w, "a", request);
 }
 
 TEST(kept_volumes, data_lasts_as_long_as_the_history_unless_the_class_opts_out)
@@ -164,7 +182,7 @@ TEST(kept_volumes, data_that_another_volume_names_is_held)
 			  "'spec':{'%s':{'path':'%s'}}}",
 			  cases[i].source, cases[i].path);
 		world_run(&w, 1000);
-		put_node(&w, "a", "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'true'");
+		ask_for_room(&w, URGENT("'v':9"));
 		world_run(&w, HISTORY_MS);
 		fake_client_remove(&w.client, "persistentvolumes", "", "own");
 		world_run(&w, HISTORY_MS + 1000);
@@ -216,61 +234,47 @@ TEST(kept_volumes, a_node_gets_room_from_the_largest_namespace_first)
 	static const char *const volumes[][2] = {
 		{ "held", "big" }, { "single", "n" }, { "first", "big" }, { "second", "big" }
 	};
-	static const char request[] = "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'true'";
+	static const char request[] = URGENT("'held':1,'single':1,'first':1,'second':1");
 	struct world w;
 
 	start_world(&w, HOUR_MS);
-	put_node(&w, "b", request);
 	for (size_t i = 0; i < ARRAY_SIZE(volumes); i++) {
 		put_released(&w, volumes[i][0], volumes[i][1]);
 		world_run(&w, 2000);
 	}
 	fake_client_change(&w.client, KEPT, "", "held", "{\"spec\":{\"held\":true}}");
-	put_node(&w, "b", request);
-	world_run(&w, SPACE_KEPT_MIN_MS);
-	put_node(&w, "a", request);
+	ask_node_for_room(&w, "b", request);
+	world_run(&w, RECENT_MS);
+	ask_for_room(&w, request);
 	world_run(&w, 2000);
 	put_node(&w, "a", "");
 	world_run(&w, 60000);
 	CHECK(has_called(&w, "remove", "first"));
 	CHECK_INT(fake_client_count(&w.client, KEPT), 3);
-	put_node(&w, "a", request);
-	world_run(&w, 20000);
+	ask_for_room(&w, request);
+	world_run(&w, 80000);
 	CHECK_STR(world_only(&w, KEPT), "held");
 	world_run(&w, HOUR_MS);
 	CHECK_STR(world_only(&w, KEPT), "held");
 	world_deinit(&w);
 }
 
-/* `request` is JSON with single quotes. */
-static void ask_for_room(struct world *w, const char *request)
-{
-	scoped_buf text = { 0 };
-
-	for (const char *c = request; *c != '\0'; c++)
-		buf_printf(&text, "%s%c", *c == '\'' ? "\\" : "", *c);
-	put_node(w, "a",
-		 arena_printf(&w->arena, "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'%.*s'",
-			      BYTES_ARGS(buf_bytes(&text))));
-}
-
-TEST(kept_volumes, only_those_go_that_help_and_recent_ones_only_if_it_is_urgent)
+TEST(kept_volumes, only_those_go_that_help_and_only_if_it_is_urgent)
 {
 	/* a and b are old, h is held, r is recent, and x does not exist. */
 	static const char *const names[] = { "a", "b", "h", "r" };
 	static const char *const cases[][2] = {
-		{ "{'lacking':500,'volumes':{'a':1,'b':900}}", "b" },
-		{ "{'lacking':500,'volumes':{'a':900,'b':900}}", "a" },
-		{ "{'lacking':500,'volumes':{'a':300,'b':300,'r':900}}", "ab" },
-		{ "{'lacking':500,'volumes':{'a':300,'h':900}}", "" },
-		{ "{'lacking':500,'volumes':{'a':300},'others':200}", "a" },
-		{ "{'lacking':500,'volumes':{'a':300,'r':300}}", "" },
+		{ "{'lacking':500,'volumes':{'a':1,'b':900},'urgent':true}", "b" },
+		{ "{'lacking':500,'volumes':{'a':900,'b':900},'urgent':true}", "a" },
+		{ "{'lacking':500,'volumes':{'a':300,'b':300,'r':900},'urgent':true}", "ab" },
+		{ "{'lacking':500,'volumes':{'a':900,'b':900}}", "" },
+		{ "{'lacking':500,'volumes':{'a':300},'others':200}", "" },
 		{ "{'lacking':500,'volumes':{'a':1,'r':300},'urgent':true}", "r" },
 		{ "{'lacking':500,'volumes':{'a':1,'h':900},'urgent':true}", "" },
-		{ "{'lacking':500,'volumes':{'a':900,'x':900}}", "" },
+		{ "{'lacking':500,'volumes':{'a':900,'x':900},'urgent':true}", "" },
 		{ "{'lacking':-1,'volumes':{'a':900},'urgent':true}", "" },
-		{ "{'lacking':1,'volumes':['a']}", "" },
-		{ "true", "ab" },
+		{ "{'lacking':1,'volumes':['a'],'urgent':true}", "" },
+		{ "true", "" },
 		{ "false", "" },
 	};
 
@@ -280,7 +284,7 @@ TEST(kept_volumes, only_those_go_that_help_and_recent_ones_only_if_it_is_urgent)
 		start_world(&w, HOUR_MS);
 		for (size_t k = 0; k < ARRAY_SIZE(names); k++) {
 			put_released(&w, names[k], "n");
-			world_run(&w, k == 2 ? SPACE_KEPT_MIN_MS : 2000);
+			world_run(&w, k == 2 ? RECENT_MS : 2000);
 		}
 		fake_client_change(&w.client, KEPT, "", "h", "{\"spec\":{\"held\":true}}");
 		world_run(&w, 100);
@@ -294,19 +298,33 @@ TEST(kept_volumes, only_those_go_that_help_and_recent_ones_only_if_it_is_urgent)
 	}
 }
 
-TEST(kept_volumes, a_new_claim_of_the_same_name_waits_an_hour_for_the_room)
+TEST(kept_volumes, a_copy_that_needs_the_room_waits_for_the_whole_time)
 {
 	struct world w;
 
 	start_world(&w, 2 * HOUR_MS);
 	put_released(&w, "v", "n");
-	put_claim(&w, "n", 2000, "", "", "1Gi");
 	ask_for_room(&w, "{'lacking':5,'volumes':{'v':9,'unknown':9}}");
-	world_run(&w, HOUR_MS - 10000);
+	world_run(&w, 2 * HOUR_MS - 10000);
 	CHECK(!has_called(&w, "remove", "v"));
-	CHECK(strstr(world_events(&w), "VolumePurgePending") != NULL);
 	world_run(&w, 20000);
 	CHECK(has_called(&w, "remove", "v"));
+	world_deinit(&w);
+}
+
+TEST(kept_volumes, one_whose_name_a_new_claim_has_taken_goes_last)
+{
+	struct world w;
+
+	start_world(&w, 2 * HOUR_MS);
+	put_released(&w, "older", "n");
+	put_claim(&w, "n", 2000, "", "", "1Gi");
+	world_run(&w, 2000);
+	put_released(&w, "newer", "other");
+	world_run(&w, RECENT_MS + 2000);
+	ask_for_room(&w, URGENT("'older':9,'newer':9"));
+	world_run(&w, 20000);
+	CHECK_STR(world_only(&w, KEPT), "older");
 	world_deinit(&w);
 }
 
@@ -377,9 +395,9 @@ TEST(kept_volumes, a_node_gets_room_soon_after_a_long_failure)
 
 	start_world(&w, HOUR_MS);
 	put_released(&w, "v", "n");
-	world_run(&w, SPACE_KEPT_MIN_MS);
+	world_run(&w, RECENT_MS);
 	world_refuse(&w, "delete", "keptvolumes");
-	put_node(&w, "a", "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'true'");
+	ask_for_room(&w, URGENT("'v':9"));
 	world_run(&w, 200000);
 	CHECK(!has_called(&w, "remove", "v"));
 	w.client.fault_count = 0;

@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/kept_volume.h"
 #include "ctrl/volume/replicated/replicated.h"
 #include "tests/unit/ctrl/world.h"
 
@@ -905,4 +906,106 @@ TEST(replicated, kept_volumes_give_their_room_last_and_one_copy_at_a_time)
 	r.copies[1].state = COPY_STALE;
 	replicated_decide(&r, &s);
 	CHECK_INT(r.copies[1].state, COPY_REMOVED);
+}
+
+/* `kept_gib` is a part of `offered_gib`. */
+static void put_zoned_node(struct world *w, const char *name, const char *zone, int offered_gib,
+			   int kept_gib)
+{
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Node','metadata':{'name':'%s','uid':'%s','labels':{"
+		  "'" REPLICATED_NODE_LABEL "':'true','topology.kubernetes.io/zone':'%s'},"
+		  "'annotations':{'" REPLICATED_FREE_NOTE "':'%lld','" KEPT_BYTES_NOTE "':'%lld'}},"
+		  "'status':{'conditions':[{'type':'Ready','status':'True'}]}}",
+		  name, name, zone, (long long)(offered_gib * GIB), (long long)(kept_gib * GIB));
+}
+
+/* A kept volume of 2 GiB with a current copy on b, and one in this state on a. */
+static void put_kept(struct world *w, const char *state, bool is_held)
+{
+	world_put(w,
+		  "{'apiVersion':'tripod.io/v1','kind':'KeptVolume','metadata':{'name':'old',"
+		  "'finalizers':['" KEPT_VOLUME_FINALIZER "']},'spec':{'held':%s,'volume':{"
+		  "'metadata':{'name':'old'},'spec':{'csi':{'driver':'" REPLICATED_DRIVER "',"
+		  "'volumeHandle':'old'},'claimRef':{'namespace':'n','name':'gone'}}}}}",
+		  is_held ? "true" : "false");
+	world_run(w, 100);
+	world_put(
+		w,
+		"{'apiVersion':'tripod.io/v1','kind':'ReplicatedVolume','metadata':{'name':'old'},"
+		"'spec':{'bytes':2147483648,'copies':2,'replaceAfterSeconds':600},"
+		"'status':{'epoch':3,'counter':3,'copies':["
+		"{'node':'a','number':1,'state':'%s','bytes':2147483648},"
+		"{'node':'b','number':2,'state':'Current','bytes':2147483648}]}}",
+		state);
+	world_run(w, 500);
+}
+
+TEST(replicated, a_new_claim_gets_the_room_of_a_spare_copy_and_waits_for_that_of_the_last)
+{
+	static const struct {
+		const char *other_copy;
+		bool is_held;
+		int offered_gib, kept_gib; /* By node b. */
+		bool is_placed;
+	} cases[] = {
+		{ "Current", false, 2, 2, true }, { "Stale", false, 2, 2, false },
+		{ "Current", true, 2, 2, false }, { "Stale", false, 3, 2, true },
+		{ "Current", false, 1, 1, true }, { "Stale", false, 1, 1, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct replicated_record r;
+		struct world w;
+
+		world_start(&w);
+		put_node(&w, "a", "True", 5);
+		put_zoned_node(&w, "b", "", cases[i].offered_gib, cases[i].kept_gib);
+		put_kept(&w, cases[i].other_copy, cases[i].is_held);
+		put_claim(&w, "replicated", "'accessModes':['ReadWriteOnce']");
+		patch_record(&w, "{\"spec\":{\"copies\":2}}");
+		r = read_record(&w);
+		if ((r.count == 2) != cases[i].is_placed ||
+		    (strstr(r.message, "node b keeps the data of deleted claims") == NULL) !=
+			    cases[i].is_placed)
+			test_fail(__FILE__, __LINE__, "case %zu: %s", i, r.message);
+		put_node(&w, "b", "True", 2);
+		world_run(&w, 11000);
+		CHECK_STR(read_record(&w).message,
+			  "node a creates its copy; node b creates its copy");
+		world_deinit(&w);
+	}
+}
+
+TEST(replicated, a_volume_in_use_names_the_purge_that_would_help_it)
+{
+	static const struct {
+		int64_t bytes, purge_bytes; /* Of the volume, and of the nodes b and c. */
+		bool loses_copy, names_purge;
+	} cases[] = {
+		{ GIB, GIB, true, true },       { GIB, GIB - 1, true, false },
+		{ GIB, GIB, false, false },     { 3 * GIB, 2 * GIB, false, true },
+		{ 3 * GIB, GIB, false, false },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct replicated_node nodes[] = {
+			{ "a", "" },
+			{ "c", "", .purge_bytes = cases[i].loses_copy ? cases[i].purge_bytes : 0 },
+			{ "b", "", .purge_bytes = cases[i].purge_bytes },
+		};
+		const struct replicated_situation s = { nodes, cases[i].loses_copy ? 2 : 3,
+							"a",   "a",
+							"",    .now_s = 1 };
+		struct replicated_record r = make_pair(&a);
+
+		r.bytes = cases[i].bytes;
+		r.copies[1].problem = r.bytes > GIB ? "no space" : "";
+		replicated_decide(&r, &s);
+		replicated_describe(&a, &r, &s);
+		if (replicated_copy_on(&r, "c") != NULL ||
+		    (strstr(r.message, "'tripod volumes purge'") != NULL) != cases[i].names_purge)
+			test_fail(__FILE__, __LINE__, "case %zu: %s", i, r.message);
+	}
 }

@@ -244,6 +244,11 @@ static const struct health_case workloads[] = {
 	{ OBJECTS(VOLUME_ON("gone")), "warning volume s/v; effect pod s/x", "node gone" },
 	{ OBJECTS(VOLUME_ON("a")), "warning pod s/x" },
 	{ OBJECTS(CLAIM("volumeName: v")), "warning volume s/x", "v does not exist" },
+	{ OBJECTS("storageclasses: [], persistentvolumeclaims: [{metadata: {namespace: s, name: x, "
+		  "uid: u, creationTimestamp: " OLD
+		  "}, status: {phase: Pending}}], replicatedvolumes: [{metadata: {name: pvc-u}, "
+		  "status: {phase: Pending}}]"),
+	  "warning volume s/x", "until two nodes have a copy" },
 	{ OBJECTS(CLAIM("storageClassName: c") ", persistentvolumes: [{spec: {storageClassName: "
 					       "c}, status: {phase: Released}}]"),
 	  "warning volume s/x", "Released" },
