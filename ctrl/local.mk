@@ -324,6 +324,8 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/recycle.c \
 	tests/unit/ctrl/resource_quota.c \
 	tests/unit/ctrl/replicated.c \
+	tests/unit/ctrl/replicated_room.c \
+	tests/unit/ctrl/replicated_world.h \
 	tests/unit/ctrl/rights.c \
 	tests/unit/ctrl/rights.h \
 	tests/unit/ctrl/runner.c \

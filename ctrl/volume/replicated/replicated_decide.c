@@ -202,17 +202,22 @@ static bool spares_kept_volumes(const struct replicated_record *r,
 	return n->free_bytes - n->kept_bytes >= size_of_new_copy(r, s);
 }
 
+static int count_in_zone(const struct replicated_record *r, const struct replicated_situation *s,
+			 const char *zone)
+{
+	int count = 0;
+
+	COPIES_FOR(c, r)
+		count += is_wanted(r, c, s) && strcmp(find_node(s, c->node)->zone, zone) == 0;
+	return count;
+}
+
 static int rank_node(const struct replicated_record *r, const struct replicated_situation *s,
 		     const struct replicated_node *n)
 {
-	bool has_own_zone = true;
-
 	if (strcmp(n->name, r->avoided_node) == 0)
 		return -1;
-	COPIES_FOR(c, r)
-		if (is_wanted(r, c, s) && strcmp(find_node(s, c->node)->zone, n->zone) == 0)
-			has_own_zone = false;
-	return 8 * spares_kept_volumes(r, s, n) + 4 * has_own_zone +
+	return 8 * (count_in_zone(r, s, n->zone) == 0) + 4 * spares_kept_volumes(r, s, n) +
 	       2 * (strcmp(n->name, s->preferred) == 0) + (strcmp(n->name, predict_filler(s)) == 0);
 }
 
@@ -247,8 +252,8 @@ static struct replicated_situation assess_growth(const struct replicated_record 
 }
 
 /*
- * Room that costs no kept volume counts most, then another zone, then the pod's node, then the node
- * that fills the volume, then free space. NULL: no node can take a copy.
+ * Another zone counts most, then room that costs no spare copy of a kept volume, then the pod's node,
+ * then the node that fills the volume, then free space. NULL: no node can take a copy.
  */
 static const struct replicated_node *choose_node(const struct replicated_record *r,
 						 const struct replicated_situation *s)
@@ -285,18 +290,67 @@ static void add_copy(struct replicated_record *r, const struct replicated_node *
 				      .problem = "" };
 }
 
+static bool is_settled(const struct replicated_record *r, const struct replicated_situation *s)
+{
+	return count_copies(r, s).sound == r->wanted_copies &&
+	       (int64_t)r->count == r->wanted_copies && !replicated_is_disputed(r);
+}
+
+bool replicated_welcomes_copy(const struct replicated_record *r,
+			      const struct replicated_situation *s, const struct replicated_node *n)
+{
+	return can_take_copy(r, s, n) && spares_kept_volumes(r, s, n) &&
+	       strcmp(r->avoided_node, n->name) != 0;
+}
+
+/* No data moves because of a node without a zone, which may only not have its label yet. */
+bool replicated_lacks_spread(const struct replicated_record *r,
+			     const struct replicated_situation *s)
+{
+	if (r->epoch == 0 || r->source[0] != '\0' || s->is_kept || !is_settled(r, s))
+		return false;
+	COPIES_FOR(c, r) {
+		const char *zone = find_node(s, c->node)->zone;
+
+		if (zone[0] != '\0' && count_in_zone(r, s, zone) > 1)
+			return true;
+	}
+	return false;
+}
+
+bool replicated_is_new_zone(const struct replicated_record *r, const struct replicated_situation *s,
+			    const char *zone)
+{
+	return zone[0] != '\0' && count_in_zone(r, s, zone) == 0;
+}
+
+/* The node for a further copy, after which retire_surplus gives up the worst one; NULL = none. */
+static const struct replicated_node *choose_better_node(const struct replicated_record *r,
+							const struct replicated_situation *s)
+{
+	const struct replicated_node *user = find_node(s, s->user), *best = NULL;
+
+	/* A copy follows the pod, which then reads from its own disk. */
+	if (is_settled(r, s) && strcmp(r->writer, s->user) == 0 &&
+	    replicated_welcomes_copy(r, s, user))
+		return user;
+	if (!replicated_lacks_spread(r, s))
+		return NULL;
+	for (const struct replicated_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+		if (replicated_is_new_zone(r, s, n->zone) && replicated_welcomes_copy(r, s, n) &&
+		    (best == NULL || n->free_bytes > best->free_bytes))
+			best = n;
+	return best;
+}
+
 static void add_copies(struct replicated_record *r, const struct replicated_situation *s)
 {
 	const struct census n = count_copies(r, s);
-	const struct replicated_node *node = find_node(s, s->user);
+	const struct replicated_node *node;
 
 	if (n.sources == 0 && !(s->is_new && r->epoch == 0))
 		return;
-	/* A copy follows the pod, which then reads from its own disk. */
-	if (n.sound == r->wanted_copies && n.sound == (int64_t)r->count &&
-	    strcmp(r->writer, s->user) == 0 && strcmp(r->avoided_node, s->user) != 0 &&
-	    can_take_copy(r, s, node) && spares_kept_volumes(r, s, node) &&
-	    !replicated_is_disputed(r))
+	if ((node = choose_better_node(r, s)) != NULL)
 		add_copy(r, node);
 	for (int64_t i = n.wanted; i < r->wanted_copies && (node = choose_node(r, s)) != NULL; i++)
 		add_copy(r, node);
@@ -310,14 +364,11 @@ static void retire_surplus(struct replicated_record *r, const struct replicated_
 	int worst_sharing = 0;
 
 	COPIES_FOR(c, r) {
-		int sharing = 0;
+		int sharing;
 
 		if (!is_wanted(r, c, s) || strcmp(c->node, s->user) == 0)
 			continue;
-		COPIES_FOR(other, r)
-			sharing += is_wanted(r, other, s) &&
-				   strcmp(find_node(s, c->node)->zone,
-					  find_node(s, other->node)->zone) == 0;
+		sharing = count_in_zone(r, s, find_node(s, c->node)->zone);
 		if (sharing > worst_sharing) {
 			worst = c;
 			worst_sharing = sharing;

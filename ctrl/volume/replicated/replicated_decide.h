@@ -46,6 +46,16 @@ int64_t replicated_count_readable(const struct replicated_record *r);
 bool replicated_awaits_data(const struct replicated_record *r);
 /* Of a kept volume: its data outlasts the removal of this copy. */
 bool replicated_is_spare(const struct replicated_record *r, const struct volume_copy *c);
+/* Its copies are complete and sound, but two of them share a zone. */
+bool replicated_lacks_spread(const struct replicated_record *r,
+			     const struct replicated_situation *s);
+/* The zone has a name, and none of the copies that stay. */
+bool replicated_is_new_zone(const struct replicated_record *r, const struct replicated_situation *s,
+			    const char *zone);
+/* For a copy that the volume does not need: the node can take it at nobody's expense. */
+bool replicated_welcomes_copy(const struct replicated_record *r,
+			      const struct replicated_situation *s,
+			      const struct replicated_node *n);
 
 /* Changes the record. Returns the time at which to decide again if nothing happens, or INT64_MAX. */
 int64_t replicated_decide(struct replicated_record *r, const struct replicated_situation *s);

@@ -19,6 +19,9 @@
 
 /* Free space changes without a key being enqueued. */
 #define UNSETTLED_AGAIN_MS 10000
+#define SPREAD_AGAIN_MS    60000
+
+#define ZONE_LABEL "topology.kubernetes.io/zone"
 
 struct upkeep {
 	struct reconcile *rc;
@@ -44,7 +47,7 @@ static struct replicated_node read_node(struct arena *a, const struct cache_row 
 
 	return (struct replicated_node){
 		.name = row->name,
-		.zone = arena_text(a, cache_label(row, "topology.kubernetes.io/zone")),
+		.zone = arena_text(a, cache_label(row, ZONE_LABEL)),
 		.is_lost = replicated_lost_since(node) != 0 ||
 			   !cache_has_label(row, REPLICATED_NODE_LABEL, NULL),
 		.is_evacuating = volume_note(node, REPLICATED_EVACUATE_NOTE) != NULL,
@@ -151,6 +154,30 @@ static bool may_need_node(const struct upkeep *u)
 			   !s->nodes[i].is_evacuating;
 	}
 	return staying < u->old.wanted_copies || s->replaced[0] != '\0';
+}
+
+/* Volumes may wait for this for months, so it reads only the nodes of other zones. */
+static bool may_regain_spread(const struct upkeep *u)
+{
+	const struct replicated_situation *s = &u->situation;
+	struct cache_cursor at;
+
+	if (!replicated_lacks_spread(&u->old, s))
+		return false;
+	for (const struct cache_row *row = cache_first(reconcile_kind(u->rc, KIND_NODE), &at);
+	     row != NULL; row = cache_next(&at)) {
+		scoped_arena a = { 0 };
+		struct replicated_node n;
+
+		if (!replicated_is_new_zone(&u->old, s,
+					    arena_text(&a, cache_label(row, ZONE_LABEL))))
+			continue;
+		plan_again(u->rc->plan, SPREAD_AGAIN_MS);
+		n = read_node(&a, row);
+		if (replicated_welcomes_copy(&u->old, s, &n))
+			return true;
+	}
+	return false;
 }
 
 /* ---- writes ---- */
@@ -367,6 +394,8 @@ static void read_situation(struct upkeep *u)
 	if (!s->is_kept && may_need_node(u)) {
 		list_nodes(u, true);
 		plan_again(u->rc->plan, UNSETTLED_AGAIN_MS);
+	} else if (may_regain_spread(u)) {
+		list_nodes(u, true);
 	}
 }
 
