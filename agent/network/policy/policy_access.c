@@ -89,30 +89,22 @@ static void read_policy(struct policy_access *x, const struct policy_row *row)
 	s->policies[s->policy_count++] = p;
 }
 
-static struct bytes name_host_pod(struct arena *a, const char *ns, const struct ip *address)
+const struct target *policy_access_find_pods(struct policy_access *x, const struct ip *address)
 {
-	char text[IP_TEXT_MAX];
+	struct target *first = NULL;
 
-	return BYTES_STR(arena_printf(a, "%s %s", ns, ip_text(address, text)));
-}
-
-static void read_pod(struct policy_access *x, const struct policy_row *row)
-{
-	struct ip address;
-
-	VALUE_FOR(item, value_get(&row->v, "hostIPs"))
-		if (ip_parse(value_get_bytes(item, "ip"), &address))
-			map_set(&x->host_pods, name_host_pod(&x->a, row->ns, &address), x);
-	for (size_t v6 = 0; v6 < 2; v6++) {
+	for (const struct policy_address *at = map_get(&x->rows->by_address, ip_bytes(address));
+	     at != NULL; at = at->next) {
 		struct target *t;
 
-		if (!ip_parse(BYTES_STR(row->ips[v6]), &address))
+		if (at->is_of_node)
 			continue;
 		t = ARENA_NEW(&x->a, struct target);
-		*t = (struct target){ cidr_of_ip(&address), row,
-				      policy_access_space(x, BYTES_STR(row->ns)) };
-		t->next = map_set(&x->pods, ip_bytes(&t->network.ip), t);
+		*t = (struct target){ cidr_of_ip(address), at->pod,
+				      policy_access_space(x, BYTES_STR(at->pod->ns)), first };
+		first = t;
 	}
+	return first;
 }
 
 static void add_internal(struct policy_access *x, struct cidr network)
@@ -153,12 +145,17 @@ struct policy_access *policy_access_new(const struct policy_rows *rows,
 	x->rows = rows;
 	x->services = services;
 	arena_init(&x->a, 65536);
-	MAP_FOR(const struct policy_row, row, &rows->rows[POLICY_POLICIES])
-		read_policy(x, row);
-	MAP_FOR(const struct policy_row, row, &rows->rows[POLICY_PODS])
-		read_pod(x, row);
-	read_nodes(x);
 	return x;
+}
+
+void policy_access_read(struct policy_access *x)
+{
+	if (x->is_read)
+		return;
+	x->is_read = true;
+	MAP_FOR(const struct policy_row, row, &x->rows->rows[POLICY_POLICIES])
+		read_policy(x, row);
+	read_nodes(x);
 }
 
 void policy_access_free(struct policy_access *x)
@@ -166,8 +163,6 @@ void policy_access_free(struct policy_access *x)
 	if (x == NULL)
 		return;
 	map_deinit(&x->spaces);
-	map_deinit(&x->pods);
-	map_deinit(&x->host_pods);
 	map_deinit(&x->nodes);
 	map_deinit(&x->gateways);
 	arena_deinit(&x->a);
@@ -216,6 +211,35 @@ static bool admits_space(const struct policy_access *x, const struct rule *r,
 					 : includes_space(&r->peers[i], t->space, from))
 			return true;
 	return r->has_all_peers;
+}
+
+static bool distinguishes(const struct rule *r, const struct space *own, const struct space *from)
+{
+	static const struct space stranger;
+
+	for (const struct peer *p = r->peers; p < r->peers + r->peer_count; p++)
+		if (!p->is_block &&
+		    includes_space(p, own, from) != includes_space(p, own, &stranger))
+			return true;
+	return false;
+}
+
+bool policy_access_is_stranger(const struct space *from, struct space *to)
+{
+	if (to->asked == from)
+		return to->is_stranger;
+	to->asked = from;
+	to->is_stranger = to != from && spend_steps(to, to->policy_count);
+	for (size_t i = 0; i < to->policy_count && to->is_stranger; i++) {
+		const struct policy *p = &to->policies[i];
+
+		for (size_t k = 0; k < p->rule_counts[POLICY_INGRESS] && to->is_stranger; k++) {
+			const struct rule *r = &p->rules[POLICY_INGRESS][k];
+
+			to->is_stranger = spend_steps(to, r->steps) && !distinguishes(r, to, from);
+		}
+	}
+	return to->is_stranger;
 }
 
 static const struct value *get_named_ports(const struct target *t)
@@ -327,18 +351,27 @@ static bool may_be_late(const struct policy_access *x, const struct service *ser
 	       !cidr_has(&x->rows->site.services[ip_is_v6(address)], address);
 }
 
-static bool reaches_endpoint(const struct policy_access *x, struct space *from,
+static bool has_pod(const struct policy_access *x, struct bytes ns, const struct ip *address,
+		    bool is_of_node)
+{
+	for (const struct policy_address *at = map_get(&x->rows->by_address, ip_bytes(address));
+	     at != NULL; at = at->next)
+		if (at->is_of_node == is_of_node && bytes_eq_str(ns, at->pod->ns))
+			return true;
+	return false;
+}
+
+static bool reaches_endpoint(struct policy_access *x, struct space *from,
 			     const struct service *service, const struct ip *address, uint16_t port)
 {
-	const struct target *pod = map_get(&x->pods, ip_bytes(address));
+	const struct target *pod = policy_access_find_pods(x, address);
 	struct policy_ports ports;
-	scoped_arena a = { 0 };
 
 	if (pod != NULL)
 		ports = policy_access_pod(x, from, pod);
 	else if (is_internal(x, address))
 		return may_be_late(x, service, address);
-	else if (map_get(&x->host_pods, name_host_pod(&a, from->name, address)) != NULL)
+	else if (has_pod(x, BYTES_STR(from->name), address, true))
 		return true;
 	else
 		ports = policy_access_egress(x, from, &(struct target){ cidr_of_ip(address) });
@@ -348,8 +381,12 @@ static bool reaches_endpoint(const struct policy_access *x, struct space *from,
 bool policy_access_has_endpoint(struct policy_access *x, const struct service *service,
 				const struct ip *address, uint16_t port)
 {
-	return reaches_endpoint(x, policy_access_space(x, BYTES(service->key, service->ns_len)),
-				service, address, port);
+	const struct bytes ns = BYTES(service->key, service->ns_len);
+
+	if (has_pod(x, ns, address, false))
+		return true;
+	policy_access_read(x);
+	return reaches_endpoint(x, policy_access_space(x, ns), service, address, port);
 }
 
 /* A port without endpoints is closed, since the kernel learns of the first one before HAProxy does. */

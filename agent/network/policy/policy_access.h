@@ -12,7 +12,8 @@
 #include "agent/network/policy/policy_rows.h"
 
 struct policy_access;
-/* Both arguments must stay unchanged until it is freed. The nodes must be known. */
+/* Both arguments must stay unchanged until it is freed. The nodes must be known.
+ * It reads only what a question needs, which for an endpoint in its own namespace is that pod. */
 struct policy_access *policy_access_new(const struct policy_rows *rows,
 					const struct services *services);
 void policy_access_free(struct policy_access *x); /* Accepts NULL. */

@@ -37,6 +37,9 @@ struct space {
 	size_t policy_count;
 	bool isolates_all; /* For egress: whatever labels a pod has. */
 	size_t steps;
+	/* The last question to policy_access_is_stranger, and its answer. */
+	const struct space *asked;
+	bool is_stranger;
 };
 
 /* A pod, or other addresses. */
@@ -52,9 +55,8 @@ struct policy_access {
 	struct arena a;
 	const struct policy_rows *rows;
 	const struct services *services;
+	bool is_read;          /* The members that follow are filled. */
 	struct map spaces;     /* By name. */
-	struct map pods;       /* Address -> struct target. */
-	struct map host_pods;  /* A set: "NAMESPACE ADDRESS" of pods with hostNetwork. */
 	struct map nodes;      /* A set: their addresses. */
 	struct map gateways;   /* A set: the addresses of nodes within their podCIDRs. */
 	struct cidr *internal; /* The ranges of pods and Services, sorted. */
@@ -74,8 +76,14 @@ static inline bool is_internal(const struct policy_access *x, const struct ip *a
 	return cidr_list_has(x->internal, x->internal_count, address);
 }
 
+/* Reads the policies and nodes, once. The functions that follow need that. */
+void policy_access_read(struct policy_access *x);
+/* The pods with an address, except those with hostNetwork; NULL = none. */
+const struct target *policy_access_find_pods(struct policy_access *x, const struct ip *address);
 /* Creates it if necessary. */
 struct space *policy_access_space(struct policy_access *x, struct bytes name);
+/* Whether the ingress rules of `to` treat `from` like a namespace without labels. */
+bool policy_access_is_stranger(const struct space *from, struct space *to);
 /* The ports that `from` reaches: by its own rules, at the pods with one address, and at a Service. */
 struct policy_ports policy_access_egress(const struct policy_access *x, struct space *from,
 					 const struct target *t);

@@ -3,7 +3,8 @@
  * step: the map of policy_access.h.
  *
  * All pods and Services are listed once, for a namespace without labels and policies. A namespace that may connect
- * anywhere adds only the entries that differ. One whose pods are all isolated has all that it needs.
+ * anywhere adds only the entries that differ, and looks for these only in namespaces whose rules tell it from others.
+ * One whose pods are all isolated has all that it needs.
  */
 #include "agent/network/policy/policy_access_impl.h"
 
@@ -15,6 +16,7 @@ struct listed {
 	struct ip address;
 	const struct target *pod; /* NULL: it is that of the Service. */
 	const struct service *service;
+	struct space *space; /* That of all pods behind it; NULL: it may lead elsewhere too. */
 	struct policy_ports ports;
 };
 
@@ -35,16 +37,39 @@ static void list_address(struct buf *list, struct listed item)
 	buf_add(list, &item, sizeof(item));
 }
 
-/* Any user can name an external IP, so beside the cluster IPs only the addresses of pools count. */
-static void list_service(const struct policy_access *x, const struct service *row, struct buf *list)
+static struct space *get_sole_space(const struct target *pods)
 {
+	return pods != NULL && pods->next == NULL ? pods->space : NULL;
+}
+
+static struct space *find_space_of_endpoints(struct policy_access *x, const struct service *row)
+{
+	struct space *own = policy_access_space(x, BYTES(row->key, row->ns_len));
+
+	LIST_FOR(link, &row->slices) {
+		const struct slice *slice = container_of(link, struct slice, link);
+
+		for (size_t i = 0; i < slice->endpoint_count; i++)
+			if (get_sole_space(policy_access_find_pods(
+				    x, &slice->endpoints[i].address)) != own)
+				return NULL;
+	}
+	return own;
+}
+
+/* Any user can name an external IP, so beside the cluster IPs only the addresses of pools count. */
+static void list_service(struct policy_access *x, const struct service *row, struct buf *list)
+{
+	struct space *space = find_space_of_endpoints(x, row);
+
 	for (size_t i = 0; i < row->spec->cluster_ip_count; i++)
-		if (map_get(&x->pods, ip_bytes(&row->spec->cluster_ips[i])) == NULL)
-			list_address(list, (struct listed){ row->spec->cluster_ips[i], NULL, row });
+		if (policy_access_find_pods(x, &row->spec->cluster_ips[i]) == NULL)
+			list_address(list, (struct listed){ row->spec->cluster_ips[i], NULL, row,
+							    space });
 	for (size_t i = 0; row->spec->announced && i < row->spec->ingress_ip_count; i++) {
 		const struct ip *address = &row->spec->ingress_ips[i];
 
-		if (!is_internal(x, address) && map_get(&x->pods, ip_bytes(address)) == NULL &&
+		if (!is_internal(x, address) && policy_access_find_pods(x, address) == NULL &&
 		    map_get(&x->nodes, ip_bytes(address)) == NULL)
 			list_address(list, (struct listed){ *address, NULL, row });
 	}
@@ -53,10 +78,13 @@ static void list_service(const struct policy_access *x, const struct service *ro
 static void write_entry(const struct space *from, const struct cidr *network,
 			const struct policy_ports *ports, struct buf *out)
 {
-	buf_printf(out, "%s|%c", from->name, ip_is_v6(&network->ip) ? '6' : '4');
+	char bits[128];
+
 	for (unsigned bit = 0; bit < network->bits; bit++)
-		buf_add_byte(out,
-			     (network->ip.bytes[bit / 8] >> (7 - bit % 8) & 1) != 0 ? '1' : '0');
+		bits[bit] = (network->ip.bytes[bit / 8] >> (7 - bit % 8) & 1) != 0 ? '1' : '0';
+	buf_add_str(out, from->name);
+	buf_add_str(out, ip_is_v6(&network->ip) ? "|6" : "|4");
+	buf_add(out, bits, network->bits);
 	buf_add_byte(out, ' ');
 	policy_ports_write(ports, out);
 	buf_add_byte(out, '\n');
@@ -156,9 +184,16 @@ static bool write_own_entries(struct policy_access *x, struct space *from,
 {
 	for (size_t at = 0; at < count;) {
 		const struct listed *item = &list[at];
-		const struct policy_ports ports = find_listed_ports(x, from, list, count, &at);
-		const struct cidr network = cidr_of_ip(&item->address);
+		struct policy_ports ports;
+		struct cidr network;
 
+		if (!from->isolates_all && item->space != NULL &&
+		    policy_access_is_stranger(from, item->space)) {
+			at++;
+			continue;
+		}
+		ports = find_listed_ports(x, from, list, count, &at);
+		network = cidr_of_ip(&item->address);
 		if (from->isolates_all ? ports.count == 0 && is_internal(x, &item->address)
 				       : policy_ports_equal(&ports, &item->ports))
 			continue;
@@ -200,8 +235,14 @@ void policy_access_write_map(struct policy_access *x, const char *const *namespa
 	struct listed *list;
 	size_t listed;
 
-	MAP_FOR(const struct target, pod, &x->pods)
-		list_address(&all, (struct listed){ pod->network.ip, pod });
+	policy_access_read(x);
+	MAP_FOR(const struct policy_address, address, &x->rows->by_address) {
+		const struct target *pod = policy_access_find_pods(x, &address->ip);
+
+		if (pod != NULL)
+			list_address(&all, (struct listed){ address->ip, pod, NULL,
+							    get_sole_space(pod) });
+	}
 	MAP_FOR(const struct service, row, &x->services->services)
 		if (row->present)
 			list_service(x, row, &all);
@@ -215,6 +256,8 @@ void policy_access_write_map(struct policy_access *x, const char *const *namespa
 
 		item->ports = find_listed_ports(x, &anyone, list, listed, &at);
 		write_entry(&anyone, &network, &item->ports, out);
+		if (item + 1 < list + at) /* Services share the address. */
+			item->space = NULL;
 	}
 	close_internal(x, &anyone, out);
 	buf_add_str(out, ANYONE "| 1-65535\n");

@@ -128,26 +128,84 @@ static bool is_same(const struct policy_row *a, const struct policy_row *b)
 	       value_equal(&scratch, &a->v, &b->v);
 }
 
-static void replace_row(struct map *rows, struct policy_row *old, struct policy_row *row)
+/* ---- pods by address ---- */
+
+static void unlist_address(struct map *by_address, struct policy_address *address)
 {
-	if (old != NULL)
-		map_remove(rows, BYTES_STR(old->key));
+	struct policy_address *first = map_remove(by_address, ip_bytes(&address->ip)),
+			      **link = &first;
+
+	while (*link != address)
+		link = &(*link)->next;
+	*link = address->next;
+	if (first != NULL)
+		map_set(by_address, ip_bytes(&first->ip), first);
+	*address = (struct policy_address){ 0 };
+}
+
+static void unlist_addresses(struct policy_rows *r, struct policy_row *row)
+{
+	for (size_t v6 = 0; v6 < 2; v6++)
+		if (row->addresses[v6].ip.len != 0)
+			unlist_address(&r->by_address, &row->addresses[v6]);
+}
+
+static void list_address(struct policy_rows *r, struct policy_row *row, struct bytes text,
+			 bool is_of_node)
+{
+	struct policy_address *address;
+	struct ip ip;
+
+	if (!ip_parse(text, &ip))
+		return;
+	address = &row->addresses[ip_is_v6(&ip)];
+	if (address->ip.len != 0)
+		return;
+	*address = (struct policy_address){ ip, is_of_node, row,
+					    map_remove(&r->by_address, ip_bytes(&ip)) };
+	map_set(&r->by_address, ip_bytes(&address->ip), address);
+}
+
+/* Must follow each change of a stored pod's addresses. */
+static void list_addresses(struct policy_rows *r, struct policy_row *row)
+{
+	unlist_addresses(r, row);
+	for (size_t v6 = 0; v6 < 2; v6++)
+		list_address(r, row, BYTES_STR(row->ips[v6]), false);
+	VALUE_FOR(item, value_get(&row->v, "hostIPs"))
+		list_address(r, row, value_get_bytes(item, "ip"), true);
+}
+
+/* ---- changes ---- */
+
+static void replace_row(struct policy_rows *r, enum policy_kind kind, struct policy_row *old,
+			struct policy_row *row)
+{
+	if (old != NULL) {
+		map_remove(&r->rows[kind], BYTES_STR(old->key));
+		unlist_addresses(r, old);
+	}
 	row_free(old);
-	if (row != NULL)
-		map_set(rows, BYTES_STR(row->key), row);
+	if (row == NULL)
+		return;
+	map_set(&r->rows[kind], BYTES_STR(row->key), row);
+	if (kind == POLICY_PODS)
+		list_addresses(r, row);
 }
 
 /* A pod that was deleted by force may still run when its successor appears. It stays isolated, under
  * the key "namespace/name/uid". Returns the row that is to be replaced. */
-static struct policy_row *set_aside(struct map *rows, struct policy_row *old)
+static struct policy_row *set_aside(struct policy_rows *r, struct policy_row *old)
 {
+	struct map *rows = &r->rows[POLICY_PODS];
+
 	if (old == NULL || !old->local)
 		return old;
 	map_remove(rows, BYTES_STR(old->key));
 	old->key = arena_printf(&old->arena, "%s/%s", old->key,
 				value_get_cstr(&old->arena, &old->v, "uid"));
 	old->listed = false;
-	replace_row(rows, map_get(rows, BYTES_STR(old->key)), old);
+	replace_row(r, POLICY_PODS, map_get(rows, BYTES_STR(old->key)), old);
 	return NULL;
 }
 
@@ -162,7 +220,7 @@ bool policy_rows_put(struct policy_rows *r, enum policy_kind kind, const struct 
 		row->local = true;
 		memcpy(row->ips, old->ips, sizeof(row->ips));
 	} else {
-		old = set_aside(&r->rows[kind], old);
+		old = set_aside(r, old);
 	}
 	row->listed = row->seen = true;
 	if (old != NULL && is_same(old, row)) {
@@ -170,7 +228,7 @@ bool policy_rows_put(struct policy_rows *r, enum policy_kind kind, const struct 
 		row_free(row);
 		return false;
 	}
-	replace_row(&r->rows[kind], old, row);
+	replace_row(r, kind, old, row);
 	return true;
 }
 
@@ -182,16 +240,16 @@ void policy_rows_put_undecodable(struct policy_rows *r, const char *ns, const ch
 	row->uid = "";
 	row->v = value_null();
 	row->listed = row->seen = true;
-	replace_row(rows, map_get(rows, BYTES_STR(row->key)), row);
+	replace_row(r, POLICY_POLICIES, map_get(rows, BYTES_STR(row->key)), row);
 }
 
 /* The API object was deleted. */
-static bool remove_object(struct map *rows, struct policy_row *row)
+static bool remove_object(struct policy_rows *r, enum policy_kind kind, struct policy_row *row)
 {
 	row->listed = false;
 	if (row->local)
 		return false;
-	replace_row(rows, row, NULL);
+	replace_row(r, kind, row, NULL);
 	return true;
 }
 
@@ -199,7 +257,7 @@ bool policy_rows_remove(struct policy_rows *r, enum policy_kind kind, struct byt
 {
 	struct policy_row *row = map_get(&r->rows[kind], key);
 
-	return row != NULL && remove_object(&r->rows[kind], row);
+	return row != NULL && remove_object(r, kind, row);
 }
 
 void policy_rows_mark(struct policy_rows *r, enum policy_kind kind)
@@ -214,16 +272,18 @@ bool policy_rows_sweep(struct policy_rows *r, enum policy_kind kind)
 
 	MAP_FOR(void, p, &r->rows[kind])
 		if (!((struct policy_row *)p)->seen)
-			changed |= remove_object(&r->rows[kind], p);
+			changed |= remove_object(r, kind, p);
 	return changed;
 }
 
 /* An address belongs to one pod. Another row with the same address is stale. */
-static void clear_stale_address(struct map *rows, bool v6, const char *ip)
+static void clear_stale_address(struct policy_rows *r, bool v6, const char *ip)
 {
-	MAP_FOR(struct policy_row, row, rows) {
-		if (row->local && strcmp(row->ips[v6], ip) == 0)
-			row->ips[v6][0] = '\0';
+	MAP_FOR(struct policy_row, row, &r->rows[POLICY_PODS]) {
+		if (!row->local || strcmp(row->ips[v6], ip) != 0)
+			continue;
+		row->ips[v6][0] = '\0';
+		list_addresses(r, row);
 	}
 }
 
@@ -237,7 +297,7 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 	bool is_it = old != NULL && same_uid(old, uid);
 
 	if (aside != NULL && is_it) {
-		replace_row(rows, aside, NULL);
+		replace_row(r, POLICY_PODS, aside, NULL);
 	} else if (aside != NULL) {
 		old = aside;
 		is_it = true;
@@ -248,8 +308,9 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 			return;
 		old->local = false;
 		old->ips[0][0] = old->ips[1][0] = '\0';
+		list_addresses(r, old);
 		if (!old->listed)
-			replace_row(rows, old, NULL);
+			replace_row(r, POLICY_PODS, old, NULL);
 		return;
 	}
 	if (is_it) {
@@ -262,17 +323,18 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 		if (pod != NULL)
 			read_pod(row, pod);
 		value_set_str(&row->arena, &row->v, "uid", arena_strdup(&row->arena, uid));
-		replace_row(rows, set_aside(rows, old), row);
+		replace_row(r, POLICY_PODS, set_aside(r, old), row);
 	}
 	row->ips[0][0] = row->ips[1][0] = '\0';
 	for (size_t i = 0; i < count; i++) {
 		bool v6 = ips[i].len == 16;
 		char text[IP_TEXT_MAX];
 
-		clear_stale_address(rows, v6, ip_text(&ips[i], text));
+		clear_stale_address(r, v6, ip_text(&ips[i], text));
 		memcpy(row->ips[v6], text, sizeof(text));
 	}
 	row->local = true;
+	list_addresses(r, row);
 }
 
 const struct value *policy_rows_namespace_labels(const struct policy_rows *r, const char *name)
@@ -289,4 +351,5 @@ void policy_rows_deinit(struct policy_rows *r)
 			row_free(p);
 		map_deinit(&r->rows[i]);
 	}
+	map_deinit(&r->by_address);
 }

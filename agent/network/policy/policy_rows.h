@@ -10,6 +10,14 @@
 
 enum policy_kind { POLICY_POLICIES, POLICY_NAMESPACES, POLICY_PODS, POLICY_KINDS };
 
+/* An entry of policy_rows.by_address. */
+struct policy_address {
+	struct ip ip;    /* len 0: there is none. */
+	bool is_of_node; /* The pod has hostNetwork. */
+	const struct policy_row *pod;
+	struct policy_address *next; /* Of another pod. */
+};
+
 struct policy_row {
 	struct arena arena; /* Owns all other members. */
 	const char *key;    /* "ns/name", or the name of a namespace. */
@@ -20,6 +28,7 @@ struct policy_row {
 	struct value v;
 	/* Of IPv4 and IPv6; "" = none, or shared with the node. */
 	char ips[2][IP_TEXT_MAX];
+	struct policy_address addresses[2];
 	bool local;        /* Connected on this node; the addresses come from the network. */
 	bool listed, seen; /* The API object exists. */
 };
@@ -35,6 +44,7 @@ struct policy_site {
 struct policy_rows {
 	struct policy_site site;
 	struct map rows[POLICY_KINDS];
+	struct map by_address;     /* ip_bytes -> the first struct policy_address. */
 	uint16_t ingress_ports[2]; /* At which HAProxy listens, for HTTP and HTTPS; 0 = none. */
 	bool has_gateways;
 };

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/policy/policy_access*.c and policy_ports.c: what a pod of a namespace could reach. */
-#include "agent/network/policy/policy_access.h"
-#include "agent/network/policy/policy_ports.h"
+#include "agent/network/policy/policy_access_impl.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 
@@ -228,6 +227,21 @@ TEST(policy_access, a_policy_that_cannot_be_read_closes_its_namespace)
 	end_cluster(&c);
 }
 
+TEST(policy_access, a_service_has_the_ports_of_the_pods_behind_it_in_any_namespace)
+{
+	struct cluster c;
+
+	begin_cluster(&c);
+	put_service(&c, "third", "'clusterIP':'10.96.0.5','clusterIPs':['10.96.0.5']", SHOP_POD);
+	put(&c, POLICY_POLICIES, SHOP("{'from':[{" SPACE("team") "}]}"));
+	CHECK_STR(find_ports(&c, "team", "10.96.0.5"), "80-80");
+	put(&c, POLICY_POLICIES,
+	    SHOP("{'from':[{'namespaceSelector':{'matchExpressions':[{'key':'n','operator':"
+		 "'NotIn','values':['team']}]}}]}"));
+	CHECK_STR(find_ports(&c, "team", "10.96.0.5"), "-");
+	end_cluster(&c);
+}
+
 TEST(policy_access, an_endpoint_gets_requests_if_its_namespace_reaches_it)
 {
 	static const char selector[] = "'selector':{'a':'b'},'clusterIP':'10.96.0.5'",
@@ -267,6 +281,60 @@ TEST(policy_access, an_endpoint_gets_requests_if_its_namespace_reaches_it)
 		policy_access_free(x);
 		end_cluster(&c);
 	}
+}
+
+static const char *list_pods_at(struct cluster *c, const char *address)
+{
+	const char *text = "";
+	struct ip ip;
+
+	CHECK(ip_parse(BYTES_STR(address), &ip));
+	for (const struct policy_address *at = map_get(&c->rows.by_address, ip_bytes(&ip));
+	     at != NULL; at = at->next)
+		text = arena_printf(&c->a, "%s%s ", text, at->pod->key);
+	return text;
+}
+
+TEST(policy_rows, pods_are_found_by_their_present_addresses)
+{
+	struct cluster c;
+	struct ip ip;
+
+	begin_cluster(&c);
+	put_pod(&c, "team", "next", SHOP_POD, "");
+	put_pod(&c, "team", "last", SHOP_POD, "");
+	CHECK(policy_rows_remove(&c.rows, POLICY_PODS, BYTES_STR("team/next")));
+	CHECK_STR(list_pods_at(&c, SHOP_POD), "team/last shop/web ");
+	put_pod(&c, "team", "last", "10.1.0.7", "");
+	CHECK_STR(list_pods_at(&c, SHOP_POD), "shop/web ");
+	CHECK(ip_parse(BYTES_STR("10.1.0.8"), &ip));
+	policy_rows_set_local(&c.rows, "team", "a", "1", NULL, &ip, 1);
+	put_pod(&c, "team", "a", "10.1.0.9", "");
+	CHECK_STR(list_pods_at(&c, "10.1.0.8"), "team/a/1 ");
+	policy_rows_set_local(&c.rows, "shop", "b", "2", NULL, &ip, 1);
+	CHECK_STR(list_pods_at(&c, "10.1.0.8"), "shop/b ");
+	policy_rows_set_local(&c.rows, "shop", "b", "2", NULL, NULL, 0);
+	policy_rows_mark(&c.rows, POLICY_PODS);
+	CHECK(policy_rows_sweep(&c.rows, POLICY_PODS));
+	CHECK_INT(c.rows.by_address.count, 0);
+	end_cluster(&c);
+}
+
+TEST(policy_access, an_endpoint_of_its_own_namespace_needs_no_policies)
+{
+	struct policy_access *x;
+	struct cluster c;
+	struct ip ip;
+
+	begin_cluster(&c);
+	put(&c, POLICY_POLICIES, SHOP(""));
+	CHECK(ip_parse(BYTES_STR(SHOP_POD), &ip));
+	x = policy_access_new(&c.rows, &c.services);
+	CHECK(policy_access_has_endpoint(x, services_get(&c.services, BYTES_STR("shop/web")), &ip,
+					 8080));
+	CHECK(!x->is_read && x->spaces.count == 0);
+	policy_access_free(x);
+	end_cluster(&c);
 }
 
 TEST(policy_access, costly_policies_close_only_their_own_namespace)
