@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "ctrl/gateway/guards_verdict.h"
 
@@ -252,7 +253,11 @@ static bool may_send_credentials(struct arena *a, const struct value *middleware
 static bool may_use(struct guards *g, const struct value *middleware)
 {
 	const char *namespaces = ingress_namespaces_read(g->a, middleware, MIDDLEWARE_NAMESPACES);
+	const char *why = ingress_namespaces_check(
+		g->a, metadata_annotation(middleware, MIDDLEWARE_NAMESPACES));
 
+	if (why != NULL)
+		guards_warn(g, MIDDLEWARE_NAMESPACES ": %s", why);
 	if (strcmp(g->middleware->ns, g->owner->ns) == 0)
 		return true;
 	if (namespaces != NULL)

@@ -3,6 +3,9 @@
 #include "api/machinery/tripod/ingress_class.h"
 
 #include "api/machinery/metadata.h"
+#include "api/machinery/text_format.h"
+
+#define BLANKS " \t\r\n"
 
 struct bytes ingress_class_name(const struct value *ingress)
 {
@@ -29,9 +32,24 @@ const char *ingress_namespaces_read(struct arena *a, const struct value *object,
 		return NULL;
 	list = arena_printf(a, ",%s,",
 			    value_bytes(v).len > INGRESS_NAMESPACES_BYTES ? "" : value_cstr(a, v));
-	for (char *c = strpbrk(list, " \t\r\n"); c != NULL; c = strpbrk(c, " \t\r\n"))
+	for (char *c = strpbrk(list, BLANKS); c != NULL; c = strpbrk(c, BLANKS))
 		*c = ',';
 	return list;
+}
+
+const char *ingress_namespaces_check(struct arena *a, const struct value *annotation)
+{
+	if (value_bytes(annotation).len > INGRESS_NAMESPACES_BYTES)
+		return "is too long, and names no namespace";
+	for (char *rest = arena_text(a, value_bytes(annotation)); rest != NULL;) {
+		const char *item = strsep(&rest, "," BLANKS);
+
+		if (item[0] != '\0' && strcmp(item, "*") != 0 &&
+		    !format_ok(FORMAT_DNS1123_LABEL, BYTES_STR(item)))
+			return arena_printf(a, "%s is ignored: it is neither a namespace nor *",
+					    strlen(item) <= 200 ? item : "a long item");
+	}
+	return NULL;
 }
 
 bool ingress_namespaces_have(const char *list, const char *ns)

@@ -19,7 +19,7 @@
 #define INGRESS_SERVICE_NAME      "tripod-ingress"
 #define INGRESS_SLICE_NAME(v6)    ((v6) ? INGRESS_SERVICE_NAME "-ipv6" : INGRESS_SERVICE_NAME "-ipv4")
 #define INGRESS_SERVICE_LABEL     "tripod.io/ingress-address"
-/* Annotation of the oldest Ingress of a host, or of its class: the other namespaces that may use the host. */
+/* Annotation of an Ingress of a host's owner, or of its class: the other namespaces that may use the host. */
 #define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
 
 /* The class in the spec of an Ingress, or in the deprecated annotation; borrowed. Empty: no class,
@@ -31,6 +31,8 @@ bool ingress_class_is_ours(struct bytes name, const struct value *ingress_class)
 #define INGRESS_NAMESPACES_BYTES 4096
 /* An annotation that lists namespaces, as ",a,b,", in the arena; NULL = absent. A longer one names none. */
 const char *ingress_namespaces_read(struct arena *a, const struct value *object, const char *key);
+/* What is wrong with such an annotation, in the arena; NULL = nothing. Accepts NULL. */
+const char *ingress_namespaces_check(struct arena *a, const struct value *annotation);
 /* Whether such a list has the namespace, or "*". Accepts NULL. */
 bool ingress_namespaces_have(const char *list, const char *ns);
 

@@ -696,6 +696,14 @@ static void read_proxy_protocol(struct ingress_reader *r, const char *text)
 		add_problem(r, INGRESS_PROXY_PROTOCOL, "must be v1 or v2");
 }
 
+static void check_host_namespaces(struct ingress_reader *r, const struct value *annotation)
+{
+	const char *why = ingress_namespaces_check(r->a, annotation);
+
+	if (why != NULL)
+		add_problem(r, INGRESS_HOST_NAMESPACES, why);
+}
+
 static void check_paths(struct ingress_reader *r)
 {
 	const struct value *rules = value_path(r->ingress, "spec.rules");
@@ -758,10 +766,8 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 		}
 		if (bytes_eq_str(key, INGRESS_PROXY_PROTOCOL))
 			read_proxy_protocol(&r, read_text(a, &m->value));
-		if (bytes_eq_str(key, INGRESS_HOST_NAMESPACES) &&
-		    value_bytes(&m->value).len > INGRESS_NAMESPACES_BYTES)
-			add_problem(&r, INGRESS_HOST_NAMESPACES,
-				    "is too long, and names no namespace");
+		if (bytes_eq_str(key, INGRESS_HOST_NAMESPACES))
+			check_host_namespaces(&r, &m->value);
 		if (key.len > prefix && memcmp(key.data, INGRESS_ANNOTATIONS, prefix) == 0)
 			read_annotation(
 				&r,

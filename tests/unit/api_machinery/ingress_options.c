@@ -3,6 +3,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/tripod/ingress_guards.h"
+#include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "tests/lib/test.h"
 
@@ -359,6 +360,11 @@ TEST(ingress_guards, close_an_ingress_unless_it_ignores_them)
 		{ "nginx.org/location-snippets: internal;", "closed", 1 },
 		{ "kubernetes.io/ingress.allow-http: 'false'", "ssl", 0 },
 		{ "kubernetes.io/ingress.allow-http: 'true'", "", 0 },
+		{ INGRESS_HOST_NAMESPACES ": ''", "", 0 },
+		{ INGRESS_HOST_NAMESPACES ": 'team-a, b c,*,'", "", 0 },
+		{ INGRESS_HOST_NAMESPACES ": 'a, team-*'", "", 1 },
+		{ INGRESS_HOST_NAMESPACES ": 'a;b'", "", 1 },
+		{ INGRESS_HOST_NAMESPACES ": 'Team'", "", 1 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

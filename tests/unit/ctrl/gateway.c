@@ -155,6 +155,11 @@ TEST(middleware, another_namespace_can_neither_replace_it_nor_read_its_tokens)
 					 cases[i].annotations, cases[i].header));
 		CHECK_INT(steps_of(&f, "b-m@kubernetescrd")[0] != '\0', cases[i].shared);
 	}
+	fixture_put(&f, KIND_MIDDLEWARE, "b", "m",
+		    "{metadata: {annotations: {tripod.io/middleware-namespaces: 'a, c-*'}}, "
+		    "spec: {stripPrefix: {prefixes: [/a]}}}");
+	CHECK(steps_of(&f, "b-m@kubernetescrd")[0] != '\0');
+	check_events(&f, "c-* is ignored");
 	fixture_put(&f, KIND_MIDDLEWARE, "a", "x.y", ALLOW);
 	fixture_put(&f, KIND_MIDDLEWARE, "a-x", "y", "{spec: {compress: {}}}");
 	CHECK_STR(steps_of(&f, "a-x-y@kubernetescrd"), "allow,0a000001-0a000001/,403 admit,,");
