@@ -316,6 +316,19 @@ static void add_claim(struct merger *m, struct ingress_rule *r)
 		map_set(&m->claims, BYTES_STR(key), r);
 }
 
+/* A new Ingress has the date of its namespace, which one from before there were dates may lack. */
+static bool is_older_in_namespace(const struct ingress_rule *r, const struct ingress_rule *other)
+{
+	return strcmp(r->row->ns, other->row->ns) == 0 &&
+	       r->row->dates.created_s < other->row->dates.created_s;
+}
+
+static void replace_rule(struct ingress_rule *before, struct ingress_rule *r)
+{
+	r->older = before->older;
+	*before = *r;
+}
+
 static void add_rule(struct merger *m, const struct ingress_rule *from, struct ingress_host *host,
 		     bool has_canaries)
 {
@@ -346,8 +359,12 @@ static void add_rule(struct merger *m, const struct ingress_rule *from, struct i
 			    arena_printf(m->a,
 					 "is ignored: the Ingress %s has it too, with a guard",
 					 (const char *)r->row->key.data));
-		r->older = older->older;
-		*older = *r;
+		replace_rule(older, r);
+		return;
+	}
+	if (older != NULL && is_older_in_namespace(r, older) && !ingress_reach_replaces(older, r)) {
+		report_duplicate(m, older, r);
+		replace_rule(older, r);
 		return;
 	}
 	if (older != NULL && older->seniority <= r->seniority) {

@@ -11,6 +11,7 @@
  */
 #include "api/server/admission/host_ownership.h"
 
+#include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/tripod/hosts/host_ledger.h"
@@ -21,7 +22,8 @@
 
 /* Not below "/tripod/", where each change wakes the masters. */
 #define SHARD_KEY   "/tripod-hosts/%u"
-#define WAIVERS_MAX 16 /* Each one repeats the ruling. */
+#define WAIVERS_MAX 16                   /* Each one repeats the ruling. */
+#define HEIRS_BYTES ((size_t)512 * 1024) /* In one transaction, beside the Ingress itself. */
 
 struct shards {
 	struct host_write write;
@@ -63,6 +65,45 @@ static void guard_shards(struct api_request *r, const struct shards *s,
 				       is_read && s->revisions[i] > judged ? 0 : s->revisions[i]);
 		if (is_changed)
 			commit_put(r->a, &r->commit, key, ruling->holds[i]);
+	}
+}
+
+static void update_heir(struct api_request *r, const struct host_heir *heir, const char *key,
+			const struct store_kv *kv)
+{
+	struct host_dates dates;
+	struct value ingress;
+	struct type type;
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	scoped_err struct err *e = codec_storage_read(&a, store_kv_value(kv), &type, &ingress);
+
+	if (e != NULL)
+		return;
+	dates = host_dates_read(&a, &ingress);
+	for (size_t i = 0; i < heir->count; i++)
+		host_dates_lower(&a, &dates, heir->dates[i]);
+	host_dates_write(&a, &dates, &ingress);
+	codec_storage_write(type, "networking.k8s.io/v1", &ingress, &out);
+	commit_expect_revision(r->a, &r->commit, key, kv->mod_revision);
+	commit_put(r->a, &r->commit, key, BYTES(arena_dup(r->a, out.data, out.len), out.len));
+}
+
+/* Further heirs keep their own dates, since an Ingress must remain deletable. So does one that cannot be read. */
+static void update_heirs(struct api_request *r, const struct host_ruling *ruling)
+{
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < ruling->heir_count; i++) {
+		const struct host_heir *heir = &ruling->heirs[i];
+		const char *key = arena_printf(r->a, KEYS_INGRESSES "%s", heir->id);
+		struct store_kv *kv = store_get_now(api_store(r->server), BYTES_STR(key), NULL);
+
+		if (kv != NULL && bytes + kv->value_len <= HEIRS_BYTES) {
+			bytes += kv->value_len;
+			update_heir(r, heir, key, kv);
+		}
+		store_kv_unref(kv);
 	}
 }
 
@@ -141,6 +182,7 @@ static struct err *validate_ingress(struct admission *ad, struct node_graph *gra
 	}
 	TRY(report_objection(ad, &ruling));
 	guard_shards(r, &s, &ruling, judged);
+	update_heirs(r, &ruling);
 	return NULL;
 }
 
@@ -156,6 +198,23 @@ static struct err *validate_class(struct admission *ad, struct node_graph *graph
 				usurper);
 }
 
+/* An Ingress gets an event instead. */
+static void warn_of_class(struct api_request *r)
+{
+	const char *why = ingress_namespaces_check(
+		r->a, metadata_annotation(&r->object, INGRESS_HOST_NAMESPACES));
+
+	if (why != NULL)
+		request_warn(r, INGRESS_HOST_NAMESPACES ": %s", why);
+}
+
+/* Also by its status, with which annotations can change. */
+static bool writes_ingress(const struct admission *ad)
+{
+	return (ad->operation == OPERATION_CREATE || ad->operation == OPERATION_UPDATE) &&
+	       type_eq(ad->r->resource_type, type_builtin(K8S_NETWORKING_V1_INGRESS));
+}
+
 struct err *host_ownership_validate(struct admission *ad)
 {
 	struct api_auth *auth = auth_of(ad->r->server);
@@ -163,11 +222,13 @@ struct err *host_ownership_validate(struct admission *ad)
 
 	if (auth == NULL)
 		return NULL;
+	if (admission_writes(ad, "networking.k8s.io", "ingressclasses"))
+		warn_of_class(ad->r);
 	if (admission_is(ad, OPERATION_CREATE, "networking.k8s.io", "ingressclasses"))
 		return validate_class(ad, auth_node_graph(auth));
 	if (admission_is(ad, OPERATION_DELETE, "networking.k8s.io", "ingresses"))
 		return validate_ingress(ad, auth_node_graph(auth), &none);
-	if (admission_writes(ad, "networking.k8s.io", "ingresses"))
+	if (writes_ingress(ad))
 		return validate_ingress(ad, auth_node_graph(auth), &ad->r->object);
 	return NULL;
 }

@@ -49,6 +49,8 @@ lab.check("hosts.taken", [ingress("plain", "a", "a.team.test"), ingress("plain",
                           ingress("team", "c", "a.plain.test"), ingress("plain", "a", "b.test", tls=[{"hosts": ["a.team.test"]}]),
                           ingress("plain", "a", "b.test", {"nginx.ingress.kubernetes.io/server-alias": "c.test, A.team.test"})], ["403"] * 6)
 lab.check("hosts.taken_as_alias", [ingress("team", "alias", "d.test", {"nginx.ingress.kubernetes.io/server-alias": "E.test"}), ingress("plain", "e", "e.test")], ["ok", "403"])
+lab.check("hosts.taken_by_the_status", api.write("/apis/networking.k8s.io/v1/namespaces/plain/ingresses/older/status",
+          {"metadata": {"annotations": {"nginx.ingress.kubernetes.io/server-alias": "e.test"}}}, method="PATCH")[:3], "403")
 
 
 def ingress_class(name, controller):

@@ -92,6 +92,21 @@ static const char *describe_hosts(struct ingress_rows *rows, struct arena *a)
 	return arena_text(a, bytes_trim(buf_bytes(&text), "; "));
 }
 
+/* Of the first rule. */
+static const char *find_ingress_of_rule(struct ingress_rows *rows, struct arena *a)
+{
+	struct ingress_problems problems = { .a = a };
+	const struct ingress_row **list;
+	struct ingress_hosts hosts;
+	size_t left_out,
+		count = ingress_rows_served(rows, (size_t)LIMIT_INGRESS_PATHS, a, &list, &left_out);
+
+	ingress_hosts_make(list, count, &problems, &hosts);
+	ingress_hosts_deinit(&hosts);
+	ingress_problems_deinit(&problems);
+	return (const char *)hosts.rules[0].row->key.data;
+}
+
 /* The oldest first. */
 static const struct {
 	const char *name;
@@ -222,6 +237,20 @@ TEST(ingress_hosts, rules_of_several_ingresses)
 				  cases[i].want);
 		ingress_rows_deinit(&rows);
 	}
+}
+
+TEST(ingress_hosts, an_ingress_without_dates_keeps_its_rule_from_a_newer_one)
+{
+	struct ingress_rows rows = { 0 };
+	scoped_arena a = { 0 };
+
+	put_object(&rows, &a, &(struct object){ "a", "h", "/", "" }, 0);
+	put_object(&rows, &a, &(struct object){ "a", "h", "/x", "" }, 1);
+	put_object(&rows, &a, &(struct object){ "a", "h", "/x", SINCE("h=0") }, 2);
+	put_object(&rows, &a, &(struct object){ "a", "h", "/x", CANARY }, 3);
+	CHECK_STR(describe_hosts(&rows, &a), "h: a/x/+a a/; !a");
+	CHECK_STR(find_ingress_of_rule(&rows, &a), "a/i1");
+	ingress_rows_deinit(&rows);
 }
 
 TEST(ingress_hosts, a_class_excludes_guests_from_all_hosts)

@@ -286,6 +286,8 @@ static const struct {
 	    { { "b", 0, LOGIN, SINCE("shop.test=0") }, "shop.test=9", LATER } } },
 	{ "a guest of the same second",
 	  { { { "shop", 1, SHOP, SHARES("b") } }, { { "b", 1, LOGIN }, "shop.test=2" } } },
+	{ "a name below a wildcard of the same second",
+	  { { { "w", 1, WILDCARD, SHARES("b") } }, { { "b", 1, SHOP }, "shop.test=2" } } },
 	{ "a wildcard certificate is added",
 	  { { { "b", 0, ELSEWHERE } },
 	    { { "b", 0, ELSEWHERE ", " TLS("*.test") }, "tls:*.test=9" } } },
@@ -361,6 +363,60 @@ TEST(host_owners, dates_and_holds_outlast_ingresses)
 		map_deinit(&stored);
 		host_owners_clear(&owners, BYTES_STR(""));
 	}
+}
+
+/* As an earlier release has stored them. */
+static const struct object undated[] = {
+	{ "shop", 1, SHOP },
+	{ "b", 2, LOGIN },
+	{ "shop", 3, LOGIN },
+	{ "shop", 4, LOGIN },
+};
+
+/* `written` replaces undated[number]; NULL deletes it. Returns its dates, and after "|" the heirs. */
+static const char *change_undated(struct arena *a, size_t number, const struct object *written)
+{
+	struct host_write w = { .old = make_ingress(a, &undated[number]), .now_s = NOW_S };
+	struct value *ingress = make_ingress(a, written);
+	struct host_owners owners = { 0 };
+	struct host_ruling ruling;
+	const char *text;
+
+	for (size_t i = 0; i < ARRAY_SIZE(undated); i++)
+		put_ingress(&owners, &undated[i]);
+	ruling = rule_on(&owners, a, &w, ingress);
+	host_owners_clear(&owners, BYTES_STR(""));
+	CHECK_INT(ruling.objection, HOST_NO_OBJECTION);
+	text = value_cstr(a, metadata_annotation(ingress, INGRESS_HOSTS_SINCE));
+	for (size_t i = 0; i < ruling.heir_count; i++) {
+		const struct host_heir *heir = &ruling.heirs[i];
+
+		CHECK(heir->count == 1 && ruling.read != 0);
+		text = arena_printf(a, "%s|%s %s=%lld", text, heir->id, heir->dates->name,
+				    (long long)heir->dates->since_s);
+	}
+	return text;
+}
+
+TEST(host_owners, the_next_ingress_from_before_the_dates_inherits_that_of_the_first)
+{
+	scoped_arena a = { 0 };
+
+	CHECK_STR(change_undated(&a, 0, NULL), "|shop/i3 shop.test=1");
+	CHECK_STR(change_undated(&a, 0, &(struct object){ "shop", 1, ELSEWHERE }),
+		  "other.example=9|shop/i3 shop.test=1");
+	CHECK_STR(change_undated(&a, 0, &undated[0]), "");
+	for (size_t i = 1; i < ARRAY_SIZE(undated); i++)
+		CHECK_STR(change_undated(&a, i, NULL), "");
+}
+
+TEST(host_owners, only_new_consent_gives_an_ingress_the_date_of_its_namespace)
+{
+	scoped_arena a = { 0 };
+
+	CHECK_STR(change_undated(&a, 2, &(struct object){ "shop", 3, LOGIN, "a: b" }), "");
+	CHECK_STR(change_undated(&a, 2, &(struct object){ "shop", 3, LOGIN, SHARES("") }),
+		  "shop.test=1");
 }
 
 TEST(host_owners, an_outdated_date_is_refused)

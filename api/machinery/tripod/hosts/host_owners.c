@@ -8,6 +8,10 @@
  * date of its namespace for a name, or else a later one than the owner's. A name that an Ingress gives up stays
  * with its namespace for a while, as a hold.
  *
+ * Ingresses from before there were dates count from their creation. An earlier date could change which rules
+ * apply, so such an Ingress gets that of its namespace only to give or refuse consent, or as the heir of the last
+ * Ingress that had it.
+ *
  * Only the names that a write adds are judged. A namespace that has a name already counts as agreed, until the
  * owner lists the namespaces that may share it.
  *
@@ -28,6 +32,7 @@
 /* Of the holds in one shard, and of those of one namespace there. */
 #define HOLDS_BYTES           ((size_t)64 * 1024)
 #define HOLDS_NAMESPACE_BYTES ((size_t)4 * 1024)
+#define HEIRS_MAX             256 /* Of one write. */
 
 struct name {
 	struct list uses;
@@ -273,7 +278,7 @@ struct hearing {
 	struct map holders;          /* By name. */
 	struct host_ledger *holds[HOST_SHARDS]; /* Read on demand. */
 	struct map held_below; /* Wildcard -> struct value, a list of hosts. Filled on demand. */
-	bool has_held_below;
+	bool has_held_below, changes_consent;
 	struct host_ruling ruling;
 };
 
@@ -427,18 +432,41 @@ static void end_hearing(struct hearing *h)
 
 /* ---- dates ---- */
 
+static bool changes_consent(const struct hearing *h)
+{
+	const char *before = ingress_namespaces_read(h->a, h->w->old, INGRESS_HOST_NAMESPACES);
+
+	return h->writer.namespaces != NULL &&
+	       (before == NULL || strcmp(before, h->writer.namespaces) != 0);
+}
+
+/* The owner of a wildcard can withdraw its consent only from later names. */
+static struct host_user find_predecessor(struct hearing *h, const char *name)
+{
+	const struct host_user owner = find_holders(h, name)->owner;
+	struct host_user above;
+
+	if (owner.ns != NULL || !is_exact_host(name) || strchr(name, '.') == NULL)
+		return owner;
+	above = find_holders(h, make_wildcard(h->a, name))->owner;
+	return above.ns != NULL && strcmp(above.ns, h->writer.ns) != 0 ? above : owner;
+}
+
 static int64_t choose_date(struct hearing *h, const struct host_dates *old, const char *name)
 {
 	const struct holders *holders = find_holders(h, name);
 	int64_t since_s = h->writer.dates.created_s;
+	struct host_user predecessor;
 
 	if (has_claim(&h->before, name))
-		return min(host_dates_get(old, name), holders->writer_since_s);
+		return min(host_dates_get(old, name),
+			   h->changes_consent ? holders->writer_since_s : INT64_MAX);
 	if (holders->has_writer)
 		return holders->writer_since_s;
 	if (h->w->old->type != VALUE_NULL)
 		since_s = max(since_s, h->w->now_s);
-	return holders->owner.ns == NULL ? since_s : max(since_s, holders->owner.since_s + 1);
+	predecessor = find_predecessor(h, name);
+	return predecessor.ns == NULL ? since_s : max(since_s, predecessor.since_s + 1);
 }
 
 struct host_dates host_owners_date(const struct host_owners *o, struct arena *a,
@@ -449,6 +477,7 @@ struct host_dates host_owners_date(const struct host_owners *o, struct arena *a,
 	struct host_dates dates;
 
 	begin_hearing(&h);
+	h.changes_consent = changes_consent(&h);
 	dates = (struct host_dates){ .created_s = h.writer.dates.created_s };
 	if (h.after.count > 0)
 		qsort(h.after.names, h.after.count, sizeof(*h.after.names), text_compare);
@@ -594,6 +623,50 @@ static void hold_name(struct hearing *h, const char *name, int64_t since_s)
 	h->ruling.changed |= shard_bit(name);
 }
 
+static struct host_heir *need_heir(struct hearing *h, const char *id)
+{
+	struct host_ruling *r = &h->ruling;
+
+	for (size_t i = 0; i < r->heir_count; i++)
+		if (strcmp(r->heirs[i].id, id) == 0)
+			return &r->heirs[i];
+	if (r->heir_count == HEIRS_MAX)
+		return NULL;
+	ARENA_GROW_BY_COUNT(h->a, r->heirs, r->heir_count);
+	r->heirs[r->heir_count] = (struct host_heir){ .id = arena_strdup(h->a, id) };
+	return &r->heirs[r->heir_count++];
+}
+
+/* Nodes know no holds, so the date passes to the best of the namespace's other Ingresses with the name. */
+static void bequeath_date(struct hearing *h, struct host_date date)
+{
+	const struct name *name = map_get(&h->o->names, BYTES_STR(date.name));
+	const struct use *best = NULL;
+	struct host_heir *heir;
+
+	if (name == NULL || belongs_to_all(date.name))
+		return;
+	LIST_FOR(link, &name->uses) {
+		const struct use *use = container_of(link, struct use, link);
+
+		if (strcmp(use->user->ns, h->writer.ns) != 0 ||
+		    strcmp(use->user->id, h->writer.id) == 0 ||
+		    !is_served(h->o, use->user->ingress_class))
+			continue;
+		if (use->since_s > date.since_s) /* The others may be going at this moment. */
+			h->ruling.read |= shard_bit(date.name);
+		if (best == NULL || speaks_before(use, best))
+			best = use;
+	}
+	if (best == NULL || best->since_s <= date.since_s)
+		return;
+	heir = need_heir(h, best->user->id);
+	if (heir == NULL)
+		return;
+	ARENA_GROW_BY_COUNT(h->a, heir->dates, heir->count);
+	heir->dates[heir->count++] = date;
+}
+
 struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *a,
 				     const struct host_write *w)
 {
@@ -605,9 +678,14 @@ struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *
 		if (!has_claim(&h.before, h.after.names[i]) && !claim_name(&h, h.after.names[i]))
 			break;
 	/* The update that removes the last finalizer deletes the Ingress. */
-	for (size_t i = 0; i < h.before.count; i++)
-		if (!has_claim(&h.after, h.before.names[i]) || metadata_is_deleting(w->old))
-			hold_name(&h, h.before.names[i], host_dates_get(&old, h.before.names[i]));
+	for (size_t i = 0; i < h.before.count; i++) {
+		const char *name = h.before.names[i];
+
+		if (has_claim(&h.after, name) && !metadata_is_deleting(w->old))
+			continue;
+		hold_name(&h, name, host_dates_get(&old, name));
+		bequeath_date(&h, (struct host_date){ name, host_dates_get(&old, name) });
+	}
 	for (unsigned i = 0; i < HOST_SHARDS; i++)
 		if ((h.ruling.changed >> i & 1) != 0)
 			h.ruling.holds[i] = host_ledger_write(need_holds(&h, i));

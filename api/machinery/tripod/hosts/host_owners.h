@@ -46,12 +46,20 @@ enum host_objection {
 	HOST_IS_HELD,        /* Its owner has no Ingress for it now. */
 	HOST_NEEDS_NEW_DATE, /* Another write has come between host_owners_date and the ruling. */
 };
+/* An Ingress that must get these dates in the same transaction, or its namespace would lose them. */
+struct host_heir {
+	const char *id; /* "NAMESPACE/NAME" */
+	struct host_date *dates;
+	size_t count;
+};
 /* In the arena. */
 struct host_ruling {
 	enum host_objection objection;
 	const char *host, *owner; /* Of the objection: a name of the owner, and its namespace. */
 	uint64_t read, changed;   /* A bit for each shard. */
 	struct bytes holds[HOST_SHARDS]; /* New ledgers for the shards that change. */
+	struct host_heir *heirs;
+	size_t heir_count;
 };
 struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *a,
 				     const struct host_write *w);
