@@ -19,6 +19,7 @@
 #include "agent/network/policy/policy_proxy.h"
 #include "agent/network/policy/policy_scope.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/tripod/gateway_table.h"
 #include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "base/array.h"
 #include "base/ip.h"
@@ -488,15 +489,23 @@ static void match_other_sources(struct writer *w, const struct value *peers, boo
 	match_proxies(w, admitted, out);
 }
 
-static void write_rule_to_proxy(struct writer *w, const struct value *ports,
-				const struct matches *allowed)
+/* Nobody can choose the port to which a Gateway's Service translates, so that of the listener counts. */
+static void write_usual_proxy_ports(struct writer *w, const struct value *ports)
 {
-	for (size_t i = 0; i < allowed->count; i++)
-		buf_printf(&w->policy_chains, "%sjump " POLICY_TO_PROXY "\n", allowed->items[i]);
-	for (int https = 0; https < 2; https++)
-		if (w->rows->ingress_ports[https] != 0 && proxy_pod_has_port(ports, https))
+	for (int https = 0; https < 2; https++) {
+		if (!proxy_pod_has_port(ports, https))
+			continue;
+		if (w->rows->ingress_ports[https] != 0)
 			buf_printf(&w->policy_chains, "tcp dport %u jump " POLICY_TO_PROXY "\n",
 				   w->rows->ingress_ports[https]);
+		if (w->rows->has_gateways)
+			buf_printf(&w->policy_chains,
+				   "tcp dport %d-%d ct original proto-dst %d jump " POLICY_TO_PROXY
+				   "\n",
+				   GATEWAY_PROXY_PORT_FIRST,
+				   GATEWAY_PROXY_PORT_FIRST + GATEWAY_PROXY_PORTS - 1,
+				   https ? 443 : 80);
+	}
 }
 
 static void write_rule(struct writer *w, const struct policy_row *policy, enum policy_direction d,
@@ -534,8 +543,11 @@ static void write_rule(struct writer *w, const struct policy_row *policy, enum p
 		for (size_t k = 0; k < allowed.count; k++)
 			buf_printf(&w->policy_chains, "%s%saccept\n", peers.items[i],
 				   allowed.items[k]);
-	if (leads_to_proxy)
-		write_rule_to_proxy(w, ports, &allowed);
+	for (size_t k = 0; leads_to_proxy && k < allowed.count; k++)
+		buf_printf(&w->policy_chains, "%sjump " POLICY_TO_PROXY "\n", allowed.items[k]);
+	if (leads_to_proxy ||
+	    (d == POLICY_EGRESS && value_count(list) == 0 && policy_proxy_runs(w->rows)))
+		write_usual_proxy_ports(w, ports);
 }
 
 /* The kernel's time to create sets grows with the square of their number. */
