@@ -97,6 +97,13 @@ static struct ingress_host *add_host(struct merger *m, const struct ingress_row 
 	return host;
 }
 
+bool ingress_row_stays_excluded(const struct ingress_row *row, const char *name,
+				const struct ingress_host *host)
+{
+	return host_dates_get(&row->dates, name) == HOST_EXCLUDED_S &&
+	       (host == NULL || !ingress_host_trusts(host, row->ns));
+}
+
 /* `speaker`: the Ingress that gives consent, if the host is new. */
 static void claim_host(struct merger *m, const struct ingress_row *row, const char *name,
 		       bool alias, const struct ingress_row *speaker)
@@ -107,6 +114,11 @@ static void claim_host(struct merger *m, const struct ingress_row *row, const ch
 		return;
 	if (host != NULL && ingress_host_excludes(host, row->ns)) {
 		report_owner(m, row, host, arena_printf(m->a, "%s is ignored", name));
+		return;
+	}
+	if (ingress_row_stays_excluded(row, name, host)) {
+		ingress_problems_add(m->problems, row, CONFLICT,
+				     "%s is ignored: its owner has excluded this namespace", name);
 		return;
 	}
 	if (host == NULL || strcmp(host->name, name) != 0)
@@ -190,7 +202,10 @@ static struct ingress_host *get_host(struct merger *m, const struct ingress_row 
 
 	if (host == NULL || ingress_host_trusts(host, row->ns))
 		return host;
-	return alias || ingress_host_excludes(host, row->ns) ? NULL : host;
+	if (alias || ingress_host_excludes(host, row->ns) ||
+	    ingress_row_stays_excluded(row, name, host))
+		return NULL;
+	return host;
 }
 
 static unsigned get_seniority(struct merger *m, struct ingress_host *host, const char *ns)

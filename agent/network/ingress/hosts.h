@@ -79,6 +79,9 @@ struct ingress_host *ingress_hosts_find(const struct ingress_hosts *h, const cha
 bool ingress_host_trusts(const struct ingress_host *host, const char *ns);
 /* Whether the owner has named namespaces, and not this one. */
 bool ingress_host_excludes(const struct ingress_host *host, const char *ns);
+/* Whether an earlier list of an owner still keeps the row from the name. host: NULL if the name has no owner. */
+bool ingress_row_stays_excluded(const struct ingress_row *row, const char *name,
+				const struct ingress_host *host);
 /* Whether plain HTTP to the host is redirected where this Ingress would serve it. */
 bool ingress_hosts_redirect(const struct ingress_hosts *h, const struct ingress_host *host,
 			    const struct ingress_row *row);

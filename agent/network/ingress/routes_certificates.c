@@ -170,7 +170,8 @@ static void add_certificate(struct certificates *c, const struct ingress_row *ro
 	const struct ingress_row *rival = find_rival(c, row, name);
 	struct ingress_file *chosen;
 
-	if (file == NULL)
+	if (file == NULL ||
+	    ingress_row_stays_excluded(row, name, ingress_hosts_find(c->served, name)))
 		return;
 	if (rival != NULL && rival != row &&
 	    (used == NULL || !bytes_eq(used->content, file->content)))

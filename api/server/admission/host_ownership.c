@@ -82,7 +82,7 @@ static void update_heir(struct api_request *r, const struct host_heir *heir, con
 		return;
 	dates = host_dates_read(&a, &ingress);
 	for (size_t i = 0; i < heir->count; i++)
-		host_dates_lower(&a, &dates, heir->dates[i]);
+		host_dates_set(&a, &dates, heir->dates[i]);
 	host_dates_write(&a, &dates, &ingress);
 	codec_storage_write(type, "networking.k8s.io/v1", &ingress, &out);
 	commit_expect_revision(r->a, &r->commit, key, kv->mod_revision);

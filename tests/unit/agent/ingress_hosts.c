@@ -14,6 +14,7 @@
 #define CLIENTS            NGINX("auth-tls-secret", "ca")
 #define ONLY(list)         "'" INGRESS_HOST_NAMESPACES "':'" list "'"
 #define SINCE(list)        "'" INGRESS_HOSTS_SINCE "':'" list "'"
+#define EXCLUDED           "h=999999999999"
 #define PRIORITY(n)        "'" INGRESS_TRAEFIK "router.priority':'" #n "'"
 #define CHALLENGE          "/.well-known/acme-challenge/t"
 
@@ -208,6 +209,13 @@ static const struct {
 	{ "others are excluded",
 	  { { "a", "h", "/a", ONLY("") }, { "b", "h", "/b", "" } },
 	  "h: a/a/; !b" },
+	{ "and stay so without the owner", { { "b", "h", "/", SINCE(EXCLUDED) } }, "!b" },
+	{ "or its list",
+	  { { "b", "h", "/b", SINCE(EXCLUDED) }, { "a", "h", "/a", "" } },
+	  "h: a/a/; !b" },
+	{ "until it consents",
+	  { { "b", "h", "/b", SINCE(EXCLUDED) }, { "a", "h", "/a", ONLY("b") } },
+	  "h: b/b/ a/a/" },
 	{ "also below a wildcard",
 	  { { "a", "*.h", "/", ONLY("") }, { "b", "x.h", "/", "" } },
 	  "*.h: a/; !b" },

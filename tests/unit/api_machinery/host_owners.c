@@ -419,6 +419,43 @@ TEST(host_owners, only_new_consent_gives_an_ingress_the_date_of_its_namespace)
 		  "shop.test=1");
 }
 
+TEST(host_owners, an_excluded_ingress_does_not_return_when_the_list_goes)
+{
+	const struct object shop = { "shop", 1, SHOP, SHARES("c") }, bare = { "shop", 1, SHOP },
+			    marked = { "b", 2, LOGIN, SINCE("shop.test=999999999999") };
+	struct host_owners owners = { 0 };
+	scoped_arena a = { 0 };
+	struct host_write w;
+	struct value *ingress;
+
+	put_ingress(&owners, &shop);
+	put_ingress(&owners, &(struct object){ "b", 2, LOGIN });
+	put_ingress(&owners, &(struct object){ "c", 3, LOGIN });
+	for (int deletes = 0; deletes < 2; deletes++) {
+		struct host_ruling r;
+
+		w = (struct host_write){ .old = make_ingress(&a, &shop), .now_s = NOW_S };
+		r = rule_on(&owners, &a, &w, make_ingress(&a, deletes ? NULL : &bare));
+		CHECK(r.heir_count == 1 && r.heirs->dates->since_s == HOST_EXCLUDED_S);
+		CHECK_STR(r.heirs->id, "b/i2");
+	}
+	host_owners_clear(&owners, BYTES_STR(""));
+	put_ingress(&owners, &marked);
+	w.old = make_ingress(&a, NULL);
+	CHECK_INT(rule_on(&owners, &a, &w, make_ingress(&a, &(struct object){ "b", 4, SHOP }))
+			  .objection,
+		  HOST_IS_HELD);
+	w.old = make_ingress(&a, &marked);
+	for (int is_free = 0; is_free < 2; is_free++) {
+		w.now_s = is_free ? LATER : NOW_S;
+		ingress = make_ingress(&a, &(struct object){ "b", 2, SHOP });
+		CHECK_INT(rule_on(&owners, &a, &w, ingress).objection, HOST_NO_OBJECTION);
+		CHECK_STR(value_cstr(&a, metadata_annotation(ingress, INGRESS_HOSTS_SINCE)),
+			  is_free ? "shop.test=609" : "shop.test=999999999999");
+	}
+	host_owners_clear(&owners, BYTES_STR(""));
+}
+
 TEST(host_owners, an_outdated_date_is_refused)
 {
 	const struct object shop = { "shop", 2, SHOP, SHARES("b") };

@@ -63,10 +63,8 @@ int64_t host_dates_get_certificate(const struct host_dates *d, const char *host)
 	return host_dates_get(d, wildcard ?: host);
 }
 
-void host_dates_lower(struct arena *a, struct host_dates *d, struct host_date date)
+void host_dates_set(struct arena *a, struct host_dates *d, struct host_date date)
 {
-	if (host_dates_get(d, date.name) <= date.since_s)
-		return;
 	for (size_t i = 0; i < d->count; i++) {
 		if (strcmp(d->items[i].name, date.name) == 0) {
 			d->items[i].since_s = date.since_s;

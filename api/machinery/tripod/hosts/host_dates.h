@@ -16,6 +16,9 @@
 /* Its wildcards are for all namespaces, unless it lists some. */
 #define HOST_ADMINISTRATORS "kube-system"
 
+/* The date of an Ingress that an owner has excluded. It has no claim, and is served only with consent. */
+#define HOST_EXCLUDED_S INT64_C(999999999999)
+
 struct host_date {
 	const char *name;
 	int64_t since_s;
@@ -31,8 +34,7 @@ struct host_dates host_dates_read(struct arena *a, const struct value *ingress);
 int64_t host_dates_get(const struct host_dates *d, const char *name);
 /* For a host of `tls`. */
 int64_t host_dates_get_certificate(const struct host_dates *d, const char *host);
-/* Gives the name this date, unless it has an earlier one. */
-void host_dates_lower(struct arena *a, struct host_dates *d, struct host_date date);
+void host_dates_set(struct arena *a, struct host_dates *d, struct host_date date);
 /* Replaces the annotation, or removes it if there are no items. */
 void host_dates_write(struct arena *a, const struct host_dates *d, struct value *ingress);
 

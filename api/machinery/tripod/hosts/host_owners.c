@@ -289,6 +289,11 @@ static bool is_served(const struct host_owners *o, struct bytes name)
 	return ingress_class != NULL ? ingress_class->is_ours : ingress_class_is_ours(name, NULL);
 }
 
+static bool is_claim(const struct host_owners *o, const struct use *use)
+{
+	return use->since_s != HOST_EXCLUDED_S && is_served(o, use->user->ingress_class);
+}
+
 static unsigned find_shard(const char *name)
 {
 	return (unsigned)(stable_hash(BYTES_STR(name)) % HOST_SHARDS);
@@ -356,14 +361,13 @@ static void add_uses(struct hearing *h, struct holders *holders, const struct na
 	LIST_FOR(link, &name->uses) {
 		const struct use *use = container_of(link, struct use, link);
 
-		if (is_served(h->o, use->user->ingress_class))
+		if (is_claim(h->o, use))
 			add_holder(h, holders, get_user(use));
 	}
 	LIST_FOR(link, &name->uses) {
 		const struct use *use = container_of(link, struct use, link);
 
-		if (is_served(h->o, use->user->ingress_class) &&
-		    strcmp(use->user->ns, holders->owner.ns) == 0 &&
+		if (is_claim(h->o, use) && strcmp(use->user->ns, holders->owner.ns) == 0 &&
 		    (holders->speaker == NULL || speaks_before(use, holders->speaker)))
 			holders->speaker = use;
 	}
@@ -428,70 +432,6 @@ static void end_hearing(struct hearing *h)
 	map_deinit(&h->after.set);
 	map_deinit(&h->holders);
 	map_deinit(&h->held_below);
-}
-
-/* ---- dates ---- */
-
-static bool changes_consent(const struct hearing *h)
-{
-	const char *before = ingress_namespaces_read(h->a, h->w->old, INGRESS_HOST_NAMESPACES);
-
-	return h->writer.namespaces != NULL &&
-	       (before == NULL || strcmp(before, h->writer.namespaces) != 0);
-}
-
-/* The owner of a wildcard can withdraw its consent only from later names. */
-static struct host_user find_predecessor(struct hearing *h, const char *name)
-{
-	const struct host_user owner = find_holders(h, name)->owner;
-	struct host_user above;
-
-	if (owner.ns != NULL || !is_exact_host(name) || strchr(name, '.') == NULL)
-		return owner;
-	above = find_holders(h, make_wildcard(h->a, name))->owner;
-	return above.ns != NULL && strcmp(above.ns, h->writer.ns) != 0 ? above : owner;
-}
-
-static int64_t choose_date(struct hearing *h, const struct host_dates *old, const char *name)
-{
-	const struct holders *holders = find_holders(h, name);
-	int64_t since_s = h->writer.dates.created_s;
-	struct host_user predecessor;
-
-	if (has_claim(&h->before, name))
-		return min(host_dates_get(old, name),
-			   h->changes_consent ? holders->writer_since_s : INT64_MAX);
-	if (holders->has_writer)
-		return holders->writer_since_s;
-	if (h->w->old->type != VALUE_NULL)
-		since_s = max(since_s, h->w->now_s);
-	predecessor = find_predecessor(h, name);
-	return predecessor.ns == NULL ? since_s : max(since_s, predecessor.since_s + 1);
-}
-
-struct host_dates host_owners_date(const struct host_owners *o, struct arena *a,
-				   const struct host_write *w)
-{
-	const struct host_dates old = host_dates_read(a, w->old);
-	struct hearing h = { .o = o, .a = a, .w = w };
-	struct host_dates dates;
-
-	begin_hearing(&h);
-	h.changes_consent = changes_consent(&h);
-	dates = (struct host_dates){ .created_s = h.writer.dates.created_s };
-	if (h.after.count > 0)
-		qsort(h.after.names, h.after.count, sizeof(*h.after.names), text_compare);
-	for (size_t i = 0; i < h.after.count; i++) {
-		const char *name = h.after.names[i];
-		const struct host_date date = { name, choose_date(&h, &old, name) };
-
-		if (date.since_s == dates.created_s)
-			continue;
-		ARENA_GROW_BY_COUNT(a, dates.items, dates.count);
-		dates.items[dates.count++] = date;
-	}
-	end_hearing(&h);
-	return dates;
 }
 
 /* ---- consent ---- */
@@ -595,6 +535,79 @@ static bool check_date(struct hearing *h, const char *name)
 	return object_to(h, HOST_NEEDS_NEW_DATE, name);
 }
 
+/* ---- dates ---- */
+
+static bool was_excluded(const struct hearing *h, const struct host_dates *old, const char *name)
+{
+	return has_claim(&h->before, name) && host_dates_get(old, name) == HOST_EXCLUDED_S;
+}
+
+static bool changes_consent(const struct hearing *h)
+{
+	const char *before = ingress_namespaces_read(h->a, h->w->old, INGRESS_HOST_NAMESPACES);
+
+	return h->writer.namespaces != NULL &&
+	       (before == NULL || strcmp(before, h->writer.namespaces) != 0);
+}
+
+/* The owner of a wildcard can withdraw its consent only from later names. */
+static struct host_user find_predecessor(struct hearing *h, const char *name)
+{
+	const struct host_user owner = find_holders(h, name)->owner;
+	struct host_user above;
+
+	if (owner.ns != NULL || !is_exact_host(name) || strchr(name, '.') == NULL)
+		return owner;
+	above = find_holders(h, make_wildcard(h->a, name))->owner;
+	return above.ns != NULL && strcmp(above.ns, h->writer.ns) != 0 ? above : owner;
+}
+
+static int64_t choose_date(struct hearing *h, const struct host_dates *old, const char *name)
+{
+	const struct holders *holders = find_holders(h, name);
+	int64_t since_s = h->writer.dates.created_s;
+	struct host_user predecessor;
+
+	if (was_excluded(h, old, name)) {
+		if (!check_name(h, name))
+			return HOST_EXCLUDED_S;
+	} else if (has_claim(&h->before, name)) {
+		return min(host_dates_get(old, name),
+			   h->changes_consent ? holders->writer_since_s : INT64_MAX);
+	}
+	if (holders->has_writer)
+		return holders->writer_since_s;
+	if (h->w->old->type != VALUE_NULL)
+		since_s = max(since_s, h->w->now_s);
+	predecessor = find_predecessor(h, name);
+	return predecessor.ns == NULL ? since_s : max(since_s, predecessor.since_s + 1);
+}
+
+struct host_dates host_owners_date(const struct host_owners *o, struct arena *a,
+				   const struct host_write *w)
+{
+	const struct host_dates old = host_dates_read(a, w->old);
+	struct hearing h = { .o = o, .a = a, .w = w };
+	struct host_dates dates;
+
+	begin_hearing(&h);
+	h.changes_consent = changes_consent(&h);
+	dates = (struct host_dates){ .created_s = h.writer.dates.created_s };
+	if (h.after.count > 0)
+		qsort(h.after.names, h.after.count, sizeof(*h.after.names), text_compare);
+	for (size_t i = 0; i < h.after.count; i++) {
+		const char *name = h.after.names[i];
+		const struct host_date date = { name, choose_date(&h, &old, name) };
+
+		if (date.since_s == dates.created_s)
+			continue;
+		ARENA_GROW_BY_COUNT(a, dates.items, dates.count);
+		dates.items[dates.count++] = date;
+	}
+	end_hearing(&h);
+	return dates;
+}
+
 /* ---- rulings ---- */
 
 /* A name depends on its wildcard, and a wildcard on names that can be in any shard. */
@@ -637,12 +650,21 @@ static struct host_heir *need_heir(struct hearing *h, const char *id)
 	return &r->heirs[r->heir_count++];
 }
 
+static void hand_over(struct hearing *h, const struct use *to, struct host_date date)
+{
+	struct host_heir *heir = need_heir(h, to->user->id);
+
+	if (heir == NULL)
+		return;
+	ARENA_GROW_BY_COUNT(h->a, heir->dates, heir->count);
+	heir->dates[heir->count++] = date;
+}
+
 /* Nodes know no holds, so the date passes to the best of the namespace's other Ingresses with the name. */
 static void bequeath_date(struct hearing *h, struct host_date date)
 {
 	const struct name *name = map_get(&h->o->names, BYTES_STR(date.name));
 	const struct use *best = NULL;
-	struct host_heir *heir;
 
 	if (name == NULL || belongs_to_all(date.name))
 		return;
@@ -650,21 +672,59 @@ static void bequeath_date(struct hearing *h, struct host_date date)
 		const struct use *use = container_of(link, struct use, link);
 
 		if (strcmp(use->user->ns, h->writer.ns) != 0 ||
-		    strcmp(use->user->id, h->writer.id) == 0 ||
-		    !is_served(h->o, use->user->ingress_class))
+		    strcmp(use->user->id, h->writer.id) == 0 || !is_claim(h->o, use))
 			continue;
 		if (use->since_s > date.since_s) /* The others may be going at this moment. */
 			h->ruling.read |= shard_bit(date.name);
 		if (best == NULL || speaks_before(use, best))
 			best = use;
 	}
-	if (best == NULL || best->since_s <= date.since_s)
+	if (best != NULL && best->since_s > date.since_s)
+		hand_over(h, best, date);
+}
+
+/* The Ingresses that the writer's list keeps out are still stored, and must not return when that list goes. */
+static void keep_excluded(struct hearing *h, const char *text)
+{
+	const struct name *name = map_get(&h->o->names, BYTES_STR(text));
+	const struct holders *holders;
+
+	if (name == NULL || belongs_to_all(text))
 		return;
-	heir = need_heir(h, best->user->id);
-	if (heir == NULL)
+	holders = find_holders(h, text);
+	if (get_namespaces(h, holders) == NULL ||
+	    strcmp(holders->speaker->user->id, h->writer.id) != 0)
 		return;
-	ARENA_GROW_BY_COUNT(h->a, heir->dates, heir->count);
-	heir->dates[heir->count++] = date;
+	LIST_FOR(link, &name->uses) {
+		const struct use *use = container_of(link, struct use, link);
+
+		if (is_claim(h->o, use) && strcmp(use->user->ns, h->writer.ns) != 0 &&
+		    !ingress_namespaces_have(get_namespaces(h, holders), use->user->ns))
+			hand_over(h, use, (struct host_date){ text, HOST_EXCLUDED_S });
+	}
+}
+
+static bool is_new_claim(const struct hearing *h, const struct host_dates *old, const char *name)
+{
+	return !has_claim(&h->before, name) ||
+	       (was_excluded(h, old, name) &&
+		host_dates_get(&h->writer.dates, name) != HOST_EXCLUDED_S);
+}
+
+static void judge_old_name(struct hearing *h, struct host_date date)
+{
+	/* The update that removes the last finalizer deletes the Ingress. */
+	const bool goes = !has_claim(&h->after, date.name) || metadata_is_deleting(h->w->old);
+
+	if (date.since_s == HOST_EXCLUDED_S)
+		return;
+	if (goes || (h->writer.namespaces == NULL &&
+		     metadata_annotation(h->w->old, INGRESS_HOST_NAMESPACES) != NULL))
+		keep_excluded(h, date.name);
+	if (!goes)
+		return;
+	hold_name(h, date.name, date.since_s);
+	bequeath_date(h, date);
 }
 
 struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *a,
@@ -675,17 +735,11 @@ struct host_ruling host_owners_judge(const struct host_owners *o, struct arena *
 
 	begin_hearing(&h);
 	for (size_t i = 0; i < h.after.count; i++)
-		if (!has_claim(&h.before, h.after.names[i]) && !claim_name(&h, h.after.names[i]))
+		if (is_new_claim(&h, &old, h.after.names[i]) && !claim_name(&h, h.after.names[i]))
 			break;
-	/* The update that removes the last finalizer deletes the Ingress. */
-	for (size_t i = 0; i < h.before.count; i++) {
-		const char *name = h.before.names[i];
-
-		if (has_claim(&h.after, name) && !metadata_is_deleting(w->old))
-			continue;
-		hold_name(&h, name, host_dates_get(&old, name));
-		bequeath_date(&h, (struct host_date){ name, host_dates_get(&old, name) });
-	}
+	for (size_t i = 0; i < h.before.count; i++)
+		judge_old_name(&h, (struct host_date){ h.before.names[i],
+						       host_dates_get(&old, h.before.names[i]) });
 	for (unsigned i = 0; i < HOST_SHARDS; i++)
 		if ((h.ruling.changed >> i & 1) != 0)
 			h.ruling.holds[i] = host_ledger_write(need_holds(&h, i));

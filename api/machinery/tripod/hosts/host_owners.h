@@ -46,7 +46,7 @@ enum host_objection {
 	HOST_IS_HELD,        /* Its owner has no Ingress for it now. */
 	HOST_NEEDS_NEW_DATE, /* Another write has come between host_owners_date and the ruling. */
 };
-/* An Ingress that must get these dates in the same transaction, or its namespace would lose them. */
+/* An Ingress that must get these dates in the same transaction: those of its namespace, or HOST_EXCLUDED_S. */
 struct host_heir {
 	const char *id; /* "NAMESPACE/NAME" */
 	struct host_date *dates;
