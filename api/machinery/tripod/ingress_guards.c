@@ -70,6 +70,14 @@ static const char *const switched_guards[] = {
 };
 static const char *const words_for_off[] = { "0", "f", "false", "off" };
 
+/* Names of ingress-nginx that look like guards, but only tune or loosen one. */
+static const char *const harmless[] = {
+	"auth-always-set-cookie", "auth-cache-duration",     "auth-cache-key",
+	"auth-keepalive",         "auth-keepalive-requests", "auth-keepalive-share-vars",
+	"auth-keepalive-timeout", "limit-allowlist",         "limit-rate-after",
+	"limit-whitelist",
+};
+
 /* Other names of proxy-body-size. */
 static const char *const body_sizes[] = {
 	"haproxy-ingress.github.io/proxy-body-size",
@@ -126,6 +134,41 @@ static enum ingress_guard judge_entry_points(struct bytes list)
 	return guard;
 }
 
+static bool looks_like_guard(const char *name)
+{
+	static const char *const beginnings[] = { "auth-", "limit-" };
+	static const char *const parts[] = { "allowlist",  "blacklist", "body-s",   "denylist",
+					     "middleware", "source-r",  "whitelist" };
+
+	if (is_listed(BYTES_STR(name), harmless, ARRAY_SIZE(harmless)))
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(beginnings); i++)
+		if (strncasecmp(name, beginnings[i], strlen(beginnings[i])) == 0)
+			return true;
+	for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
+		if (strcasestr(name, parts[i]) != NULL)
+			return true;
+	return false;
+}
+
+/* For a key that no list has. Its author believes that the Ingress is protected. */
+static bool is_misspelled_guard(struct bytes key)
+{
+	scoped_free char *domain = mem_text(key);
+	char *name = strchr(domain, '/');
+
+	if (name == NULL || is_listed(key, body_sizes, ARRAY_SIZE(body_sizes)))
+		return false;
+	*name++ = '\0';
+	if (bytes_has_prefix(key, BYTES_STR(INGRESS_ANNOTATIONS)))
+		return !ingress_option_is_known(name) && looks_like_guard(name);
+	if (bytes_has_prefix(key, BYTES_STR(INGRESS_TRAEFIK)))
+		return strncasecmp(name, "router", strlen("router")) == 0 && looks_like_guard(name);
+	return (strstr(domain, "nginx.ingress") != NULL ||
+		strstr(domain, "traefik.ingress") != NULL) &&
+	       looks_like_guard(name);
+}
+
 enum ingress_guard ingress_guard_of(const struct member *annotation)
 {
 	const struct bytes key = member_key(annotation),
@@ -142,7 +185,8 @@ enum ingress_guard ingress_guard_of(const struct member *annotation)
 	if (bytes_eq_nocase(key, "kubernetes.io/ingress.allow-http") &&
 	    bytes_eq_nocase(text, "false"))
 		return INGRESS_GUARD_TLS;
-	if (is_listed(key, switched_guards, ARRAY_SIZE(switched_guards)) &&
+	if ((is_listed(key, switched_guards, ARRAY_SIZE(switched_guards)) ||
+	     is_misspelled_guard(key)) &&
 	    !is_listed(text, words_for_off, ARRAY_SIZE(words_for_off)))
 		return INGRESS_GUARD_UNKNOWN;
 	return is_listed(key, guards, ARRAY_SIZE(guards)) ? INGRESS_GUARD_UNKNOWN

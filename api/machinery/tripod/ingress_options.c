@@ -663,7 +663,7 @@ static const struct ingress_annotation annotations[] = {
 	{ "auth-realm", read_elsewhere, "auth-type" },
 	{ "auth-url", ingress_option_auth_url, "" },
 	{ "auth-method", read_elsewhere, "auth-url" },
-	{ "auth-signin", read_elsewhere, "auth-url" },
+	{ "auth-signin", read_part_of_guard, "auth-url" },
 	{ "auth-signin-redirect-param", read_elsewhere, "auth-url" },
 	{ "auth-response-headers", read_elsewhere, "auth-url" },
 	{ "auth-request-redirect", read_elsewhere, "auth-url" },
@@ -676,11 +676,26 @@ static const struct ingress_annotation annotations[] = {
 	{ "auth-tls-match-cn", read_part_of_guard, "auth-tls-secret" },
 };
 
+static const struct ingress_annotation *find_annotation(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(annotations); i++)
+		if (strcmp(annotations[i].name, name) == 0)
+			return &annotations[i];
+	return NULL;
+}
+
+bool ingress_option_is_known(const char *name)
+{
+	return find_annotation(name) != NULL;
+}
+
 /* `name` with its prefix. */
 static void add_problem(struct ingress_reader *r, const char *name, const char *why)
 {
 	struct ingress_options *o = r->o;
 
+	if (r->closes && o->closing == NULL)
+		o->closing = arena_printf(r->a, "%s: %s", name, why);
 	if (o->problem_count == PROBLEMS_MAX)
 		return;
 	if (o->problems == NULL)
@@ -736,19 +751,16 @@ static void check_paths(struct ingress_reader *r)
 
 static void read_annotation(struct ingress_reader *r, const char *name, const char *text)
 {
-	const char *why = "is not supported";
+	const struct ingress_annotation *known = find_annotation(name);
+	const char *why =
+		known == NULL ? "is not supported" : known->read(r, text, known->argument);
 
-	for (size_t i = 0; i < ARRAY_SIZE(annotations); i++) {
-		if (strcmp(annotations[i].name, name) != 0)
-			continue;
-		why = annotations[i].read(r, text, annotations[i].argument);
-		break;
-	}
 	if (why != NULL)
 		add_problem(r, arena_printf(r->a, INGRESS_ANNOTATIONS "%s", name), why);
 }
 
-void ingress_options_read(struct arena *a, const struct value *ingress, struct ingress_options *ret)
+void ingress_options_read_annotations(struct arena *a, const struct value *ingress,
+				      struct ingress_options *ret)
 {
 	const struct value *list = metadata_annotations(ingress);
 	struct ingress_reader r = { .a = a, .ingress = ingress, .o = ret };
@@ -789,5 +801,10 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 	if (ret->canary && ret->middlewares != NULL)
 		add_problem(&r, INGRESS_ANNOTATIONS "canary",
 			    "its requests get only the Middlewares of the main Ingress");
-	check_paths(&r);
+}
+
+void ingress_options_read(struct arena *a, const struct value *ingress, struct ingress_options *ret)
+{
+	ingress_options_read_annotations(a, ingress, ret);
+	check_paths(&(struct ingress_reader){ .a = a, .ingress = ingress, .o = ret });
 }

@@ -89,9 +89,14 @@ struct ingress_options {
 	struct ingress_prefixes prefixes;
 	const char **problems; /* Texts for the first annotations and paths without effect. */
 	size_t problem_count;
+	const char *
+		closing; /* The text for the first annotation that refuses all requests; NULL = none. */
 };
 void ingress_options_read(struct arena *a, const struct value *ingress,
 			  struct ingress_options *ret);
+/* The same without the problems of paths, for which expressions would be compiled. */
+void ingress_options_read_annotations(struct arena *a, const struct value *ingress,
+				      struct ingress_options *ret);
 /* Whether rewrite-target applies to the path. */
 bool ingress_options_rewrite(const struct ingress_options *o, struct bytes path);
 /* Whether the path is a regular expression. */

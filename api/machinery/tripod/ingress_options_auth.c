@@ -15,6 +15,7 @@
 const char *ingress_option_close(struct ingress_reader *r, const char *why)
 {
 	r->o->guarded = true;
+	r->closes = true;
 	ingress_option_add(r, "closed", "1");
 	return arena_printf(r->a, "%s; all requests are refused", why);
 }

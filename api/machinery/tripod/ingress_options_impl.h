@@ -11,6 +11,7 @@ struct ingress_reader {
 	struct ingress_options *o;
 	const char *invalid_alias; /* The last one; NULL = none. */
 	int64_t body_bytes;        /* The lowest limit for the body of a request; 0 = none. */
+	bool closes;               /* An annotation has refused all requests. */
 };
 
 struct ingress_annotation {
@@ -20,6 +21,8 @@ struct ingress_annotation {
 	const char *argument;
 };
 
+/* Whether the table has this name, which is without the prefix. */
+bool ingress_option_is_known(const char *name);
 /* The value of another annotation; "" = absent. */
 const char *ingress_option_other(struct ingress_reader *r, const char *name);
 /* The Secret or ConfigMap that an annotation names, as "name" or "namespace/name"; NULL = none, or of another

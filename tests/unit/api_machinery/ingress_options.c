@@ -360,6 +360,17 @@ TEST(ingress_guards, close_an_ingress_unless_it_ignores_them)
 		{ "nginx.org/location-snippets: internal;", "closed", 1 },
 		{ "kubernetes.io/ingress.allow-http: 'false'", "ssl", 0 },
 		{ "kubernetes.io/ingress.allow-http: 'true'", "", 0 },
+		{ INGRESS_ANNOTATIONS "whitelist-source-ranges: 10.0.0.0/8", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "Whitelist-Source-Range: 10.0.0.0/8", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "auth-uri: 'http://a.test'", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "proxy-body-sise: 1m", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "limit-rsp: '1'", "closed", 1 },
+		{ INGRESS_ANNOTATIONS "limit-rsp: '0'", "", 1 },
+		{ INGRESS_ANNOTATIONS "auth-cache-key: $remote_user", "", 1 },
+		{ INGRESS_ANNOTATIONS "client-body-buffer-size: 1m", "", 1 },
+		{ "nginx.ingress.k8s.io/whitelist-source-range: 10.0.0.0/8", "closed", 1 },
+		{ "example.com/auth-team: a", "", 0 },
+		{ ROUTER "middleware: a", "closed", 1 },
 		{ INGRESS_HOST_NAMESPACES ": ''", "", 0 },
 		{ INGRESS_HOST_NAMESPACES ": 'team-a, b c,*,'", "", 0 },
 		{ INGRESS_HOST_NAMESPACES ": 'a, team-*'", "", 1 },
@@ -375,6 +386,7 @@ TEST(ingress_guards, close_an_ingress_unless_it_ignores_them)
 		ingress_options_read(&a, &v, &o);
 		CHECK_STR(o.count > 0 ? o.items[0].name : "", rows[i].option);
 		CHECK_INT(o.problem_count, rows[i].problems);
+		CHECK_INT(o.closing != NULL, strcmp(rows[i].option, "closed") == 0);
 		CHECK_INT(ingress_guards_find_closing(&v).len > 0,
 			  strcmp(rows[i].option, "closed") == 0);
 	}

@@ -3,6 +3,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_guards.h"
+#include "api/machinery/tripod/ingress_options.h"
 #include "api/server/strategy/core/service.h"
 #include "api/server/strategy/warnings.h"
 #include "base/ip.h"
@@ -199,15 +200,19 @@ static void prepare_ingress(struct api_request *r)
 	ingress_guards_mark(r->a, &r->object);
 }
 
+static void warn_if_closed(struct api_request *r)
+{
+	struct ingress_options options;
+
+	ingress_options_read_annotations(r->a, &r->object, &options);
+	if (options.closing != NULL)
+		request_warn(r, "all requests get 503 because of %s", options.closing);
+}
+
 static void warn_ingress(struct api_request *r)
 {
-	const struct bytes guard = ingress_guards_find_closing(&r->object);
-
-	if (guard.len > 0 && ingress_class_is_ours(ingress_class_name(&r->object), NULL))
-		request_warn(r,
-			     "all requests get 503, since %.*s is not supported and may restrict "
-			     "access; to serve all clients, set " INGRESS_GUARDS " to ignore",
-			     BYTES_ARGS(guard));
+	if (ingress_class_is_ours(ingress_class_name(&r->object), NULL))
+		warn_if_closed(r);
 	if (metadata_annotation(&r->object, "kubernetes.io/ingress.class") != NULL &&
 	    r->old.type == VALUE_NULL)
 		request_warn(r, "annotation \"kubernetes.io/ingress.class\" is deprecated, please "
