@@ -44,7 +44,7 @@ struct state_config {
 	uint64_t self;
 	uint64_t session;
 	int64_t quota_bytes;
-	const char *exempt_key; /* See struct store_tuning; may be NULL. */
+	const char *const *exempt_prefixes; /* See struct store_tuning; may be NULL. */
 	struct store_timeline_config timeline;
 	/* For a witness: commands and snapshots change only members, alarms and request ids. */
 	bool without_keys;
@@ -135,7 +135,7 @@ struct err *state_check_share(const struct state *st, const Tripod__Log__Put *pu
 			      int64_t pending_bytes) MUST_CHECK;
 /* Bytes of live and old revisions exceed quota_bytes: the leader should raise the alarm. */
 bool state_over_quota(const struct state *st);
-void state_set_limits(struct state *st, int64_t quota_bytes, const char *exempt_key,
+void state_set_limits(struct state *st, int64_t quota_bytes, const char *const *exempt_prefixes,
 		      struct store_timeline_config timeline);
 int64_t state_live_bytes(const struct state *st);
 int64_t state_db_bytes(const struct state *st, int64_t *ret_used);

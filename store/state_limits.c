@@ -184,11 +184,11 @@ int64_t state_compact_wanted(struct state *st, int64_t age_ms)
 	return revision;
 }
 
-void state_set_limits(struct state *st, int64_t quota_bytes, const char *exempt_key,
+void state_set_limits(struct state *st, int64_t quota_bytes, const char *const *exempt_prefixes,
 		      struct store_timeline_config timeline)
 {
 	st->config.quota_bytes = quota_bytes;
-	st->config.exempt_key = exempt_key;
+	st->config.exempt_prefixes = exempt_prefixes;
 	database_timeline_limit(st->database, timeline);
 }
 
@@ -232,9 +232,14 @@ static bool is_exempt(const struct state *st, const Tripod__Log__Txn *txn)
 	const Tripod__Log__Op *op =
 		txn->n_success >= 1 && txn->n_failure == 0 ? txn->success[0] : NULL;
 
-	return st->config.exempt_key != NULL && op != NULL &&
-	       op->op_case == TRIPOD__LOG__OP__OP_PUT &&
-	       bytes_eq_str(BYTES(op->put->key.data, op->put->key.len), st->config.exempt_key);
+	if (st->config.exempt_prefixes == NULL || op == NULL ||
+	    op->op_case != TRIPOD__LOG__OP__OP_PUT)
+		return false;
+	for (const char *const *prefix = st->config.exempt_prefixes; *prefix != NULL; prefix++)
+		if (bytes_has_prefix(BYTES(op->put->key.data, op->put->key.len),
+				     BYTES_STR(*prefix)))
+			return true;
+	return false;
 }
 
 bool state_refuses(const struct state *st, const Tripod__Log__Command *c)

@@ -738,7 +738,7 @@ void store_tune(struct store *s, const struct store_tuning *t)
 	__atomic_store_n(&s->config.timeline.age_ms, t->timeline_ms, __ATOMIC_RELAXED);
 	s->idle.renewals.in_memory = t->renewals_in_memory;
 	s->publication.dirty = true;
-	state_set_limits(s->state, s->config.quota_bytes, t->exempt_key, s->config.timeline);
+	state_set_limits(s->state, s->config.quota_bytes, t->exempt_prefixes, s->config.timeline);
 }
 
 void store_snapshot_submit(struct store *s, struct store_snapshot *sn)

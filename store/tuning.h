@@ -9,8 +9,11 @@
 struct store_tuning {
 	int64_t quota_bytes, compact_age_ms, timeline_ms, timeline_bytes;
 	bool renewals_in_memory;
-	/* A transaction that first puts this key is accepted above the quota, which the key holds. Borrowed. */
-	const char *exempt_key;
+	/*
+	 * A transaction that first puts a key with one of these prefixes is accepted above the quota. The list
+	 * ends with NULL, and is borrowed.
+	 */
+	const char *const *exempt_prefixes;
 };
 /* On the store's loop, or before that runs. */
 void store_tune(struct store *s, const struct store_tuning *t);

@@ -3,6 +3,7 @@
 #include "cli/access/users.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "api/machinery/metadata.h"
 #include "cli/access/colleague.h"
@@ -28,9 +29,9 @@ static struct value make_row(struct arena *a, const char *user, const char *ns, 
 			 { "role", value_str(role) }, { "binding", value_str(binding) });
 }
 
-/* Appends a row for each role of `only`, or with NULL of each user. */
-static struct err *add_roles(struct arena *a, const struct request_target *api, const char *only,
-			     struct value *rows)
+/* Appends a row for each role of `only`, or with NULL of each subject of this kind. */
+static struct err *add_roles(struct arena *a, const struct request_target *api, const char *kind,
+			     const char *only, struct value *rows)
 {
 	static const char *const paths[] = { ACCOUNT_RBAC "/clusterrolebindings",
 					     ACCOUNT_RBAC "/rolebindings" };
@@ -43,12 +44,12 @@ static struct err *add_roles(struct arena *a, const struct request_target *api, 
 			const char *role = value_cstr(a, value_path(binding, "roleRef.name"));
 
 			VALUE_FOR(subject, value_get(binding, "subjects")) {
-				const char *user = value_get_cstr(a, subject, "name");
+				const char *name = value_get_cstr(a, subject, "name");
 
-				if (value_is(value_get(subject, "kind"), "User") &&
-				    (only != NULL ? strcmp(user, only) == 0 : !is_component(user)))
+				if (value_is(value_get(subject, "kind"), kind) &&
+				    (only == NULL || strcmp(name, only) == 0))
 					value_append(a, rows,
-						     make_row(a, user,
+						     make_row(a, name,
 							      metadata_namespace(a, binding), role,
 							      metadata_name(a, binding)));
 			}
@@ -61,7 +62,7 @@ struct err *users_require(struct arena *a, const struct request_target *api, con
 {
 	struct value rows = value_list();
 
-	TRY(add_roles(a, api, user, &rows));
+	TRY(add_roles(a, api, "User", user, &rows));
 	if (value_count(&rows) > 0)
 		return NULL;
 	return err_new(
@@ -73,59 +74,123 @@ struct err *users_require(struct arena *a, const struct request_target *api, con
 
 /* ---- list ---- */
 
-/* Such as a user who has roles only by a group. */
-static void add_holders(struct arena *a, const Tripod__V1__CredentialList *valid,
-			struct value *rows)
+/* `seen` has the pairs of user and group that have their rows. */
+static void add_group_roles(struct arena *a, const Tripod__V1__Credential *c,
+			    const struct value *of_groups, struct value *seen, struct value *rows)
 {
-	struct value listed = value_object();
+	for (size_t i = 0; i < c->n_group; i++) {
+		const char *pair = arena_printf(a, "%s\n%s", c->user, c->group[i]);
 
+		if (value_get(seen, pair) != NULL)
+			continue;
+		value_set(a, seen, pair, value_null());
+		VALUE_FOR(role, of_groups) {
+			struct value row;
+
+			if (!value_is(value_get(role, "name"), c->group[i]))
+				continue;
+			row = make_row(a, c->user, value_get_cstr(a, role, "namespace"),
+				       value_get_cstr(a, role, "role"),
+				       value_get_cstr(a, role, "binding"));
+			value_set(a, &row, "group", value_str(c->group[i]));
+			value_append(a, rows, row);
+		}
+	}
+}
+
+static bool is_of_user(const Tripod__V1__Credential *c)
+{
+	return c->kind == CREDENTIAL_KIND(CERTIFICATE) || c->kind == CREDENTIAL_KIND(ADMIN);
+}
+
+/* Adds the roles that certificates give by their groups, and the holders that have no role. */
+static void add_holders(struct arena *a, const Tripod__V1__CredentialList *valid,
+			const struct value *of_groups, struct value *rows)
+{
+	struct value listed = value_object(), seen = value_object();
+
+	for (size_t i = 0; i < valid->n_credential; i++) {
+		if (is_of_user(valid->credential[i]))
+			add_group_roles(a, valid->credential[i], of_groups, &seen, rows);
+	}
 	VALUE_FOR(row, rows)
 		value_set(a, &listed, value_get_cstr(a, row, "name"), value_null());
 	for (size_t i = 0; i < valid->n_credential; i++) {
 		const Tripod__V1__Credential *c = valid->credential[i];
-		const bool is_of_master = c->kind == CREDENTIAL_KIND(ADMIN);
 
-		if ((c->kind != CREDENTIAL_KIND(CERTIFICATE) && !is_of_master) ||
-		    is_component(c->user) || value_get(&listed, c->user) != NULL)
+		if (!is_of_user(c) || value_get(&listed, c->user) != NULL)
 			continue;
 		value_set(a, &listed, c->user, value_null());
-		value_append(
-			a, rows,
-			make_row(a, c->user, "", is_of_master ? COLLEAGUE_ADMINISTRATOR : "", ""));
+		value_append(a, rows, make_row(a, c->user, "", "", ""));
 	}
+}
+
+static int compare_rows(const void *left, const void *right)
+{
+	static const char *const keys[] = { "name", "namespace", "role", "binding" };
+	int order = 0;
+
+	for (size_t i = 0; order == 0 && i < ARRAY_SIZE(keys); i++)
+		order = bytes_cmp(value_bytes(value_get(left, keys[i])),
+				  value_bytes(value_get(right, keys[i])));
+	return order;
+}
+
+static struct value sort_people(struct arena *a, const struct value *rows)
+{
+	struct value people = value_list();
+
+	VALUE_FOR(row, rows) {
+		if (!is_component(value_get_cstr(a, row, "name")))
+			value_append(a, &people, *row);
+	}
+	if (value_count(&people) > 0)
+		qsort(value_items(&people), value_count(&people), sizeof(people), compare_rows);
+	return people;
+}
+
+static void print_users(struct call *call, struct value rows)
+{
+	struct arena *a = call->a;
+	struct listing l = { .a = a };
+
+	LISTING_ROW(&l, "NAME", "NAMESPACE", "ROLE");
+	VALUE_FOR(row, &rows) {
+		const char *name = value_get_cstr(a, row, "name");
+		const char *ns = value_get_cstr(a, row, "namespace");
+		const char *role = value_get_cstr(a, row, "role");
+		const char *group = value_get_cstr(a, row, "group");
+
+		if (group[0] != '\0')
+			role = arena_printf(a, "%s (group %s)", role, group);
+		if (role[0] == '\0')
+			LISTING_ROW(&l, name, "-", "-");
+		else
+			LISTING_ROW(&l, name, ns[0] != '\0' ? ns : "*", role);
+	}
+	listing_print_as(&l, call_wants_json(call), rows);
 }
 
 struct err *run_user_list(struct call *call)
 {
-	struct arena *a = call->a;
-	struct value rows = value_list();
+	struct value rows = value_list(), of_groups = value_list();
 	Tripod__V1__CredentialList *valid;
-	struct listing l = { .a = a };
 	scoped_client client = { 0 };
+	struct arena *a = call->a;
 	struct request_target api;
 	struct err *unlisted;
 
 	TRY(state_client_init(&client, call));
 	TRY(masters_open_rest(&client.masters, &api));
-	TRY(add_roles(a, &api, NULL, &rows));
+	TRY(add_roles(a, &api, "User", NULL, &rows));
+	TRY(add_roles(a, &api, "Group", NULL, &of_groups));
 	unlisted = credentials_list(&client, a, false, &valid);
 	if (unlisted == NULL)
-		add_holders(a, valid, &rows);
+		add_holders(a, valid, &of_groups, &rows);
 	else
 		progress("warning: users without a binding are missing: %s", unlisted->message);
 	err_free(unlisted);
-	LISTING_ROW(&l, "NAME", "NAMESPACE", "ROLE");
-	VALUE_FOR(row, &rows) {
-		const char *ns = value_get_cstr(a, row, "namespace");
-		const char *role = value_get_cstr(a, row, "role");
-
-		if (role[0] == '\0')
-			LISTING_ROW(&l, value_get_cstr(a, row, "name"), "-", "-");
-		else
-			LISTING_ROW(&l, value_get_cstr(a, row, "name"), ns[0] != '\0' ? ns : "*",
-				    role);
-	}
-	listing_print_as(&l, call_wants_json(call), rows);
+	print_users(call, sort_people(a, &rows));
 	return NULL;
 }
 
@@ -151,7 +216,7 @@ static struct err *print_other_bindings(const struct ending *e)
 	struct arena *a = e->call->a;
 	struct value rows = value_list();
 
-	TRY(add_roles(a, &e->api, e->facts.user, &rows));
+	TRY(add_roles(a, &e->api, "User", e->facts.user, &rows));
 	VALUE_FOR(row, &rows) {
 		const char *ns = value_get_cstr(a, row, "namespace");
 

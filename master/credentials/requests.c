@@ -9,13 +9,13 @@
 #define LOG_COMPONENT "credentials"
 #include "api/server/request.h"
 #include "base/array.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/os/system_clock.h"
 #include "daemon/version.h"
 #include "master/credentials/keeper.h"
 #include "master/orders/keeper.h"
 
-#define SELECTED_MAX    1000 /* Of each of ids, users and held credentials in a request. */
 #define USER_BYTES_MAX  400
 #define RECORDS_AT_ONCE 100
 
@@ -30,9 +30,9 @@ struct answer {
 
 static struct err *check_request(const Tripod__V1__CredentialsRequest *r)
 {
-	if (max(r->n_id, max(r->n_user, r->n_held)) > SELECTED_MAX)
+	if ((int64_t)max(r->n_id, max(r->n_user, r->n_held)) > LIMIT_NAMED_CREDENTIALS)
 		return err_new(ERR_BAD_REQUEST, "at most %d credentials can be named",
-			       SELECTED_MAX);
+			       (int)LIMIT_NAMED_CREDENTIALS);
 	for (size_t i = 0; i < r->n_id; i++) {
 		if (!credential_id_is_valid(r->id[i], CREDENTIAL_ID_PREFIX_MIN))
 			return err_new(ERR_BAD_REQUEST,

@@ -3,11 +3,15 @@
 #include "master/settings/tuning.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/server/credentials/records.h"
 #include "api/server/session/session_table.h"
 #include "daemon/config/layers.h"
 #include "master/control/control.h"
 #include "api/server/settings/table.h"
 #include "store/tuning.h"
+
+/* The settings hold the quota itself. A thief must not keep a credential by filling the store. */
+static const char *const beyond_quota[] = { CLUSTER_SETTINGS_KEY, REVOCATIONS_PREFIX, NULL };
 
 /* One for each change of a key. All are kept, since other threads read them without a lock. */
 struct generation {
@@ -57,7 +61,7 @@ static void use_generation(struct master_tuning *t, const struct value *values,
 	g->for_agents = arena_strdup(&c->arena, for_agents);
 	g->store = t->store;
 	g->for_store = (struct store_tuning){ .quota_bytes = c->quota_bytes,
-					      .exempt_key = CLUSTER_SETTINGS_KEY,
+					      .exempt_prefixes = beyond_quota,
 					      .compact_age_ms = c->revisions_ms,
 					      .timeline_ms = c->store_only ? 0 : c->history_ms,
 					      .timeline_bytes = c->history_bytes,

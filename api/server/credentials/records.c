@@ -3,6 +3,7 @@
 #include "api/server/credentials/records.h"
 
 #include "api/server/request.h"
+#include "base/limits.h"
 
 #define SHORT_KEY_BYTES 160
 
@@ -111,7 +112,7 @@ bool credentials_are_full(struct store *s)
 	range.range_end = (ProtobufCBinaryData){ strlen(end), (uint8_t *)end };
 	range.count_only = true;
 	store_range_now(s, &range, &a, &result);
-	return result.count >= KNOWN_CREDENTIALS_MAX;
+	return result.count >= LIMIT_CREDENTIALS;
 }
 
 bool credential_commit(struct store *s, struct arena *a, struct commit *commit,

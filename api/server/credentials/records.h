@@ -16,9 +16,6 @@
 #define REVOKED_CREDENTIALS_PREFIX REVOCATIONS_PREFIX "ids/"
 #define REVOKED_USERS_PREFIX       REVOCATIONS_PREFIX "users/"
 
-/* Beyond this number, only certificates get a record when they are issued. */
-#define KNOWN_CREDENTIALS_MAX 10000
-
 bool credential_is_revoked(struct store *s, const struct credential *c);
 bool credential_is_known(struct store *s, const char *id);
 /* In the arena; NULL: it is absent or damaged. */

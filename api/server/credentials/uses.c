@@ -6,6 +6,7 @@
 
 #include "api/server/credentials/records.h"
 #include "base/array.h"
+#include "base/limits.h"
 #include "base/map.h"
 
 #define TELL_AFTER_S 10 /* A credential that is in constant use is news so often. */
@@ -159,7 +160,7 @@ void credential_uses_add(struct credential_uses *u, const Tripod__V1__Credential
 		is_news |= old->is_news;
 		free(old);
 	}
-	if (u->entries.count == CREDENTIAL_USES_MAX)
+	if ((int64_t)u->entries.count == LIMIT_CREDENTIAL_USES)
 		remove_oldest(u);
 	e = make_entry(c);
 	map_set(&u->entries, BYTES_STR(e->id), e);

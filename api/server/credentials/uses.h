@@ -8,8 +8,6 @@
 
 #include "api/server/credentials/credential.h"
 
-#define CREDENTIAL_USES_MAX 4096 /* Beyond it, the one that was used longest ago is forgotten. */
-
 struct credential_uses;
 struct credential_uses *credential_uses_new(void);
 void credential_uses_free(struct credential_uses *u);

@@ -255,14 +255,14 @@ TEST(credentials, a_full_table_forgets_the_oldest_use)
 	Tripod__V1__CredentialList list;
 	scoped_arena a = { 0 };
 
-	for (int i = 0; i <= CREDENTIAL_USES_MAX; i++) {
+	for (int i = 0; i <= LIMIT_CREDENTIAL_USES; i++) {
 		Tripod__V1__Credential record = make_record(arena_printf(&a, "%032x", i));
 
 		record.used_s = NOW_S + i;
 		credential_uses_add(u, &record, false);
 	}
 	list = credential_uses_list(u, &a);
-	CHECK_INT(list.n_credential, CREDENTIAL_USES_MAX);
+	CHECK_INT(list.n_credential, LIMIT_CREDENTIAL_USES);
 	for (size_t i = 0; i < list.n_credential; i++)
 		CHECK(list.credential[i]->used_s > NOW_S);
 	CHECK_INT(credential_uses_take_news(u, &a).n_credential, 0);
