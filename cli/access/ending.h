@@ -15,8 +15,9 @@
 struct ending_facts {
 	/* Both have credentials of every state, since one that has ended may have issued others. */
 	const Tripod__V1__CredentialList *own, *all;
-	const char *user; /* Counts as a holder even without a credential; may be NULL. */
-	int64_t since_s;  /* From when they were in other hands; 0: unknown; or ENDING_NEVER. */
+	const char *user;    /* Counts as a holder even without a credential; may be NULL. */
+	struct value groups; /* A list: those of `user` that no credential shows. */
+	int64_t since_s;     /* From when they were in other hands; 0: unknown; or ENDING_NEVER. */
 	/* Where the suspects can read Secrets. The keys of the object are namespaces. */
 	bool reads_all;
 	struct value namespaces;
@@ -38,7 +39,7 @@ struct ending {
 	/* From the caller. */
 	const struct call *call;
 	Tripod__V1__CredentialsRequest own; /* Selects the first credentials. */
-	struct ending_facts facts;          /* Its `user` and `since_s`. */
+	struct ending_facts facts;          /* Its `user`, `groups` and `since_s`. */
 
 	struct state_client client;
 	struct request_target api;

@@ -118,8 +118,12 @@ struct ending_plan ending_decide(struct arena *a, const struct ending_facts *f)
 	struct map ended = { 0 };
 	bool has_grown = true;
 
-	if (f->user != NULL)
-		value_need_list(a, &p.suspects, f->user);
+	if (f->user != NULL) {
+		struct value *groups = value_need_list(a, &p.suspects, f->user);
+
+		VALUE_FOR(group, &f->groups)
+			value_append(a, groups, *group);
+	}
 	p.may_be_used = f->own->n_credential == 0 && f->since_s != ENDING_NEVER;
 	for (size_t i = 0; i < f->own->n_credential; i++) {
 		p.may_be_used |= may_be_used(f, f->own->credential[i]);

@@ -214,7 +214,8 @@ static void print_tasks(const struct theft *t)
 		stolen_print_list(
 			a, "Give new credentials to those who have used these:", &t->holders);
 		stolen_print_task(
-			"Keep the new recovery key, and the old one for earlier backups.");
+			"Keep the new recovery key. Earlier backups need the old ones, also those "
+			"that an interrupted run of this command has printed.");
 		stolen_print_task("For each other node that is down now: run 'tripod reset' there, "
 				  "delete its Node, and join it again.");
 		stolen_print_task("Restart programs that have read the old CA.");

@@ -26,7 +26,9 @@ static void print_tasks(struct arena *a, const struct ending_facts *f, const str
 {
 	stolen_begin_tasks();
 	if (f->own->n_credential == 0)
-		stolen_print_task("If this user logs in by an identity provider, end that login.");
+		stolen_print_task(
+			"If this user logs in by an identity provider, end that login, and then "
+			"repeat this command. Until then the thief can get new tokens.");
 	stolen_print_task(
 		"Issue new credentials for those who need them, with 'tripod user create'.");
 	if (!p->may_be_used) {
@@ -134,12 +136,52 @@ static void print_changes(struct ending *e)
 		puts("none");
 }
 
+/* ---- a user without a listed credential ---- */
+
+/* Tells a user of an identity provider, who may have roles only by groups, from a misspelled name. */
+static struct err *require_user(struct ending *e)
+{
+	struct change_search s = { .table = { e->call->a } };
+	const char *user = e->facts.user;
+	struct err *unknown;
+
+	for (size_t i = 0; i < e->facts.all->n_credential; i++) {
+		if (strcmp(e->facts.all->credential[i]->issuer, user) == 0)
+			return NULL;
+	}
+	err_free(add_changes(e, &s, user));
+	unknown = s.count > 0 ? NULL : users_require(e->call->a, &e->api, user);
+	if (unknown == NULL || unknown->code != ERR_NOT_FOUND)
+		return unknown;
+	err_free(unknown);
+	return err_new(
+		ERR_NOT_FOUND,
+		"no user '%s' has a credential, a role or a change in the history: check the "
+		"name, or give the user's groups with '--group'",
+		user);
+}
+
+/* Only the provider knows the groups, so the plan assumes the worst. */
+static struct err *assume_groups(struct ending *e)
+{
+	TRY(require_user(e));
+	TRY(users_list_groups(e->call->a, &e->api, &e->facts.groups));
+	if (value_count(&e->facts.groups) == 0)
+		return NULL;
+	puts("The groups of this user are unknown, so all that have a role count. Name them with "
+	     "'--group'.\n");
+	state_client_deinit(&e->client);
+	e->client = (struct state_client){ 0 };
+	return ending_prepare(e);
+}
+
 /* ---- the commands ---- */
 
 static struct err *select_credentials(struct ending *e)
 {
 	const struct call *call = e->call;
 	const int64_t since_ms = call_number(call, "since");
+	char *rest;
 
 	if (call_has(call, "since") && (since_ms <= 0 || since_ms > system_wall_ms()))
 		return err_new(
@@ -149,6 +191,10 @@ static struct err *select_credentials(struct ending *e)
 	if (strcmp(call_verb(call), "kubeconfig") == 0)
 		return credentials_read_file(call->a, call->arguments[0], &e->own);
 	ending_select_user(e, call->arguments[0]);
+	e->facts.groups = value_list();
+	rest = arena_strdup(call->a, call_text(call, "group") ?: "");
+	for (const char *group; (group = strtok_r(rest, ", ", &rest)) != NULL;)
+		value_append(call->a, &e->facts.groups, value_str(group));
 	return NULL;
 }
 
@@ -164,8 +210,8 @@ static struct err *answer_theft(struct ending *e)
 	if (e->facts.user == NULL && e->facts.own->n_credential == 0)
 		return err_new(ERR_NOT_FOUND, "'%s' has no credential of this cluster",
 			       call->arguments[0]);
-	if (e->facts.own->n_credential == 0)
-		TRY(users_require(call->a, &e->api, e->facts.user));
+	if (e->facts.own->n_credential == 0 && value_count(&e->facts.groups) == 0)
+		TRY(assume_groups(e));
 	facts = e->facts;
 	plan = e->plan;
 	ending_print(e);

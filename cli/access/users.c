@@ -19,6 +19,7 @@
 static bool is_component(const char *user)
 {
 	return bytes_has_prefix(BYTES_STR(user), BYTES_STR("system:")) ||
+	       bytes_has_prefix(BYTES_STR(user), BYTES_STR("kubeadm:")) ||
 	       bytes_has_prefix(BYTES_STR(user), BYTES_STR("tripod:"));
 }
 
@@ -72,9 +73,24 @@ struct err *users_require(struct arena *a, const struct request_target *api, con
 		user);
 }
 
+struct err *users_list_groups(struct arena *a, const struct request_target *api, struct value *ret)
+{
+	struct value rows = value_list();
+
+	TRY(add_roles(a, api, "Group", NULL, &rows));
+	*ret = value_list();
+	VALUE_FOR(row, &rows) {
+		const char *group = value_get_cstr(a, row, "name");
+
+		if (!is_component(group) && !value_list_has(ret, BYTES_STR(group)))
+			value_append(a, ret, value_str(group));
+	}
+	return NULL;
+}
+
 /* ---- list ---- */
 
-/* `seen` has the pairs of user and group that have their rows. */
+/* `seen` has the pairs of user and group that have their rows. [fields: unchecked] */
 static void add_group_roles(struct arena *a, const Tripod__V1__Credential *c,
 			    const struct value *of_groups, struct value *seen, struct value *rows)
 {
@@ -125,6 +141,7 @@ static void add_holders(struct arena *a, const Tripod__V1__CredentialList *valid
 	}
 }
 
+/* [fields: unchecked] */
 static int compare_rows(const void *left, const void *right)
 {
 	static const char *const keys[] = { "name", "namespace", "role", "binding" };
@@ -210,9 +227,13 @@ static struct err *refuse_caller(const struct ending *e)
 		       e->facts.user);
 }
 
-/* Bindings that somebody else has written may come from a repository, and may name others too. [fields: unchecked] */
-static struct err *print_other_bindings(const struct ending *e)
+/*
+ * Bindings that somebody else has written may come from a repository, and may name others too. A user
+ * without a certificate may be one of an identity provider, and then still has these roles. [fields: unchecked]
+ */
+static struct err *report_deletion(const struct ending *e)
 {
+	const bool had_credential = e->facts.own->n_credential > 0;
 	struct arena *a = e->call->a;
 	struct value rows = value_list();
 
@@ -220,12 +241,18 @@ static struct err *print_other_bindings(const struct ending *e)
 	VALUE_FOR(row, &rows) {
 		const char *ns = value_get_cstr(a, row, "namespace");
 
-		progress("warning: a new user of this name would get the role %s by the %s %s%s%s",
+		progress("warning: %s the role %s by the %s %s%s%s",
+			 had_credential ? "a new user of this name would get" : "the user keeps",
 			 terminal_printable(a, value_get_cstr(a, row, "role")),
 			 ns[0] != '\0' ? "RoleBinding" : "ClusterRoleBinding", ns,
 			 ns[0] != '\0' ? "/" : "",
 			 terminal_printable(a, value_get_cstr(a, row, "binding")));
 	}
+	if (!had_credential && value_count(&rows) > 0)
+		return err_new(ERR_CONFLICT,
+			       "%s can still log in by an identity provider: delete these bindings",
+			       e->facts.user);
+	printf("the user %s is deleted\n", e->facts.user);
 	return NULL;
 }
 
@@ -256,8 +283,7 @@ static struct err *delete_user(struct ending *e)
 	TRY(colleague_dismiss(a, &e->api, user, &deleted));
 	VALUE_FOR(object, &deleted)
 		printf("deleted %s\n", value_cstr(a, object));
-	printf("the user %s is deleted\n", user);
-	return print_other_bindings(e);
+	return report_deletion(e);
 }
 
 struct err *run_user_delete(struct call *call)

@@ -327,6 +327,10 @@ static void note_credential(struct lasting_rights *l, struct api_request *r)
 	} else if (user_is_service_account(a, sender, &ns, &name)) {
 		l->account = bind_object(r, KEYS_SERVICE_ACCOUNTS, ns, name);
 		note_account_token(l, ns, token);
+	} else {
+		/* An identity provider's token has passed all earlier revocations of its user. */
+		l->credential.user = sender;
+		l->credential.issued_s = loop_wall_ms(r->loop) / 1000;
 	}
 	for (size_t i = 0; i < r->x->header_count; i++) {
 		const struct http_header *h = &r->x->headers[i];

@@ -106,6 +106,11 @@ struct credential credential_of_claims(const struct token_claims *claims, struct
 	return c;
 }
 
+struct credential credential_of_id_token(const struct token_claims *claims, const char *user)
+{
+	return (struct credential){ .user = user, .issued_s = time_or_zero(claims->issued_s) };
+}
+
 struct credential credential_of_join_token(struct bytes text, const char *user)
 {
 	struct credential c = { .user = user, .issued_s = CREDENTIAL_NO_TIME };

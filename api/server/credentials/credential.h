@@ -35,6 +35,8 @@ struct credential credential_of_certificate(const struct tls_peer *peer, const c
 /* `text` is the whole token, and `user` its account's. */
 struct credential credential_of_claims(const struct token_claims *claims, struct bytes text,
 				       const char *user);
+/* For a token of OpenID Connect. It has no id, and ends only with all that its user has. */
+struct credential credential_of_id_token(const struct token_claims *claims, const char *user);
 struct credential credential_of_join_token(struct bytes text, const char *user);
 /* From the claim "jti". The id stays "" unless that is a UUID. */
 void credential_set_token_id(struct credential *c, const char *jti);

@@ -4,6 +4,7 @@
 
 #include "api/server/auth/auth.h"
 #include "api/server/credentials/records.h"
+#include "api/server/history/content.h"
 #include "api/server/server_impl.h"
 
 /* Other signers have other CAs, and the certificates of kubelet-serving authenticate no client. */
@@ -56,7 +57,17 @@ static void on_written(struct store_write *write, const struct store_result *res
 	w->done(w->r);
 }
 
-/* Anybody else could keep a token for long by binding it to a pod. */
+/* Pods and components ask for short tokens all day, and a record of each would cost a write. */
+static bool renews_tokens(struct arena *a, const struct user *u)
+{
+	const char *ns, *name;
+
+	if (user_is_service_account(a, u->name, &ns, &name))
+		return value_get(&u->extra, "authentication.kubernetes.io/pod-name") != NULL;
+	return !content_user_is_person(u->name);
+}
+
+/* Anybody but a node could keep a token for long by binding it to a pod. */
 static bool needs_record(struct api_request *r, struct bytes text)
 {
 	struct token token;
@@ -64,6 +75,8 @@ static bool needs_record(struct api_request *r, struct bytes text)
 
 	if (user_node_name(&r->user) != NULL)
 		return false;
+	if (!renews_tokens(r->a, r->impersonator.name != NULL ? &r->impersonator : &r->user))
+		return true;
 	e = token_parse(r->a, text, &token);
 	token.claims.pod.given = false;
 	return e == NULL && !credential_of_claims(&token.claims, text, "").is_routine;

@@ -8,6 +8,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/authn_file.h"
+#include "api/server/credentials/check.h"
 #include "api/server/login/attempt.h"
 #include "api/server/login/id_token.h"
 #include "api/server/login/login.h"
@@ -139,6 +140,16 @@ static struct err *check_signature(struct check *c, struct remote *remote,
 	return NULL;
 }
 
+static struct err *check_revocation(struct check *c, const struct token *t,
+				    const struct value *info)
+{
+	const struct credential credential =
+		credential_of_id_token(&t->claims, value_get_cstr(c->scratch, info, "username"));
+
+	return credential_check_token(auth_credentials(auth_of(c->r->server)), &credential,
+				      c->token, c->now_s);
+}
+
 static struct err *check_id_token(struct check *c)
 {
 	scoped_part *p = login_get(c->login, LOGIN_AUTHENTICATION);
@@ -158,6 +169,7 @@ static struct err *check_id_token(struct check *c)
 			continue;
 		TRY(check_signature(c, p->remotes[i], value_get(jwt, "issuer"), &t));
 		TRY(id_token_map(&p->document, jwt, c->scratch, &t, c->now_s, &info));
+		TRY(check_revocation(c, &t, &info));
 		c->info = value_copy_deep(c->scratch, &info);
 	}
 	return NULL;

@@ -101,10 +101,14 @@ def take_etcd_client(name):
     return Credential(name, "root", pem=read_etcd_client())
 
 
-def issue_token(name, seconds=7200):
+def issue_token(name, seconds=7200, issuer=None):
     create(f"{DEFAULT}/serviceaccounts", name)
-    answer = must(ADMIN.request("POST", f"{DEFAULT}/serviceaccounts/{name}/token", {"spec": {"expirationSeconds": seconds}}))
+    answer = must((issuer or ADMIN).request("POST", f"{DEFAULT}/serviceaccounts/{name}/token", {"spec": {"expirationSeconds": seconds}}))
     return Credential(name, f"system:serviceaccount:default:{name}", answer["status"]["token"], account=f"{DEFAULT}/serviceaccounts/{name}")
+
+
+def issue_to_component(name):
+    return issue_token(name, 3600, sign_unrecorded("system:kube-controller-manager").client(HOSTS[0]))
 
 
 def issue_dashboard_token(name):
@@ -168,7 +172,8 @@ TABLE = [
     ("etcd", "ETCD", take_etcd_client, True, REVOKE),
     ("earlier-etcd", "ETCD", lambda name: sign_unrecorded(name, "etcd-ca"), False, REVOKE),
     ("token", "TOKEN", issue_token, True, [*REVOKE, "account", "stolen"]),
-    ("short-token", "TOKEN", lambda name: issue_token(name, 3600), False, ["file", "user", "account"]),
+    ("short-token", "TOKEN", lambda name: issue_token(name, 3600), True, ["id", "stolen"]),
+    ("component-token", "TOKEN", issue_to_component, False, ["file", "user", "account"]),
     ("dashboard", "DASHBOARD", issue_dashboard_token, True, [*REVOKE, "account"]),
     ("join", "JOIN", issue_join_token, True, [*REVOKE, "token-revoke", "secret"]),
     ("secret", "SECRET", issue_secret_token, True, [*REVOKE, "account", "secret"]),

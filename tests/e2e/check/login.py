@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import sys
+import time
 from pathlib import Path
 
 import grpc
@@ -30,6 +31,34 @@ def check_issuer():
     check("own_issuer.also_after_unset", [lab.settings("unset", "service-account-issuer")] + [api.code(t, "/api") for t in tokens], ["", 200, 200, 200])
     configure("service-account-issuer", {"issuer": f"{URL}/second", "formerIssuers": []})
     check("own_issuer.can_be_dropped", [api.code(t, "/api") for t in tokens], [200, 401, 200])
+
+
+def check_theft():
+    """A user of the provider has a role only by a group, and has made a token with it."""
+    def stolen(*words):
+        return lab.run("stolen", "user", *words, "--since", "1h", "--yes")
+
+    def bind(name, kind, subject):
+        binding = {"metadata": {"name": name}, "roleRef": {"kind": "ClusterRole", "name": "edit"}, "subjects": [{"kind": kind, "name": subject}]}
+        check(f"theft.binds_{name}", api.code("admin", f"{cases.RBAC}/namespaces/default/rolebindings", binding), 201)
+
+    def log_in(email):
+        return token(email=email, groups=["web"], iat=int(time.time()))
+
+    account, gina, colleague = "/api/v1/namespaces/default/serviceaccounts", log_in("gina@x"), log_in("b@x")
+    bind("group", "Group", "g:web")
+    becomes("theft.has_its_role", lambda: api.code(gina, account, {"metadata": {"name": "made"}}), 201)
+    made = api.json(gina, f"{account}/made/token", {})["status"]["token"]
+    watch = api.send(gina, f"{account}?watch=true").getresponse()
+    check("theft.knows_a_typo", "check the name" in stolen("oidc:gine@x").stderr, True)
+    check("theft.named_groups_count", "    default\n" in stolen("oidc:gina@x", "--group", "g:other", "--dry-run").stdout, False)
+    report = stolen("oidc:gina@x")
+    check("theft.assumes_all_groups", [report.returncode, "    default\n" in report.stdout], [0, True])
+    check("theft.ends_the_tokens", [api.code(t, "/api") for t in (gina, made, colleague)], [401, 401, 200])
+    check("theft.ends_the_watch", b"Unauthorized" in watch.read(), True)
+    becomes("theft.allows_a_new_login", lambda: api.code(log_in("gina@x"), "/api"), 200)
+    bind("user", "User", "oidc:b@x")
+    check("theft.delete_knows_what_stays", "can still log in" in lab.run("user", "delete", "oidc:b@x", "--yes").stderr, True)
 
 
 def check_admission():
@@ -185,6 +214,7 @@ check_undo()
 check_custom_version()
 check_narrow_rights()
 check_shares()
+check_theft()
 check_admission()
 check_no_lockout()
 check_shutdown()

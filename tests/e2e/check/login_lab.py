@@ -156,9 +156,13 @@ def configuration(kind, **fields):
     return {"apiVersion": "apiserver.config.k8s.io/v1", "kind": f"{kind}Configuration", **fields}
 
 
+def run(*words):
+    return subprocess.run(["tripod", *words, "--cluster", DIR], capture_output=True, text=True, check=False)
+
+
 def settings(*words):
     """Returns the error, or ""."""
-    done = subprocess.run(["tripod", "settings", "--cluster", DIR, *words], capture_output=True, text=True, check=False)
+    done = run("settings", *words)
     return "" if done.returncode == 0 else done.stderr or "failed"
 
 
