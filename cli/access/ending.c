@@ -16,6 +16,7 @@
 #include "daemon/client/terminal.h"
 
 #define REVIEWS         "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+#define RULES           "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews"
 #define ROUNDS_MAX      10
 #define REVOKED_AT_ONCE 1000 /* The masters' limit. */
 #define REOPEN_MS       10000
@@ -83,19 +84,47 @@ static struct err *can_read_secrets(const struct ending *e, const struct member 
 	return NULL;
 }
 
+/* The objects whose namespaces need a review: all Namespaces, or if RBAC alone decides, RoleBindings. */
+struct places {
+	bool are_bindings;
+	struct value list;
+};
+
+static struct err *list_places(const struct ending *e, struct places *ret)
+{
+	struct arena *a = e->call->a;
+	const struct value spec = OBJECT_OF(a, { "namespace", value_str("default") });
+	const struct value review = OBJECT_OF(a, { "spec", spec });
+	struct value rules;
+
+	TRY(request_api(&e->api, "POST", RULES, &review, a, &rules));
+	ret->are_bindings = !value_true(value_path(&rules, "status.incomplete"));
+	return request_api(&e->api, "GET",
+			   ret->are_bindings ? ACCOUNT_RBAC "/rolebindings" : "/api/v1/namespaces",
+			   NULL, a, &ret->list);
+}
+
 static struct err *add_rights(struct ending *e, const struct member *suspect,
-			      const struct value *namespaces)
+			      const struct places *places)
 {
 	struct ending_facts *f = &e->facts;
 	struct arena *a = e->call->a;
+	const char *user = arena_text(a, member_key(suspect));
+	const struct value groups = list_groups(a, suspect);
 
 	if (!f->reads_all)
 		TRY(can_read_secrets(e, suspect, "", &f->reads_all));
-	VALUE_FOR(object, value_get(namespaces, "items")) {
-		const char *ns = metadata_name(a, object);
+	if (f->reads_all)
+		return NULL;
+	VALUE_FOR(object, value_get(&places->list, "items")) {
+		const char *ns;
 		bool reads = false;
 
-		if (!f->reads_all && value_get(&f->namespaces, ns) == NULL)
+		if (places->are_bindings && !ending_is_bound(object, user, &groups))
+			continue;
+		ns = places->are_bindings ? metadata_namespace(a, object)
+					  : metadata_name(a, object);
+		if (value_get(&f->namespaces, ns) == NULL)
 			TRY(can_read_secrets(e, suspect, ns, &reads));
 		if (reads)
 			value_set(a, &f->namespaces, ns, value_null());
@@ -128,13 +157,14 @@ static struct err *read_credentials(struct ending *e)
 struct err *ending_prepare(struct ending *e)
 {
 	struct arena *a = e->call->a;
-	struct value namespaces, reviewed = value_object();
+	struct value reviewed = value_object();
+	struct places places;
 	size_t before;
 
 	TRY(state_client_init(&e->client, e->call));
 	TRY(masters_open_rest(&e->client.masters, &e->api));
 	TRY(read_credentials(e));
-	TRY(request_api(&e->api, "GET", "/api/v1/namespaces", NULL, a, &namespaces));
+	TRY(list_places(e, &places));
 	if (e->facts.namespaces.type != VALUE_OBJECT)
 		e->facts.namespaces = value_object();
 	do {
@@ -145,7 +175,7 @@ struct err *ending_prepare(struct ending *e)
 			const char *user = arena_text(a, member_key(suspect));
 
 			if (value_get(&reviewed, user) == NULL)
-				TRY(add_rights(e, suspect, &namespaces));
+				TRY(add_rights(e, suspect, &places));
 			value_set(a, &reviewed, user, value_null());
 		}
 	} while (value_member_count(&reviewed) > before);

@@ -32,6 +32,8 @@ struct ending_plan {
 };
 /* Borrows from the facts. Wider rights can only add suspects, never remove one. */
 struct ending_plan ending_decide(struct arena *a, const struct ending_facts *f);
+/* Does this RoleBinding name the user, or one of this list of groups? */
+bool ending_is_bound(const struct value *binding, const char *user, const struct value *groups);
 
 /* ---- ending.c: blocks ---- */
 

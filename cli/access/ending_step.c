@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: which credentials end with somebody's own. */
+#include "api/machinery/metadata.h"
 #include "api/server/auth/auth.h"
 #include "base/array.h"
 #include "base/map.h"
@@ -146,4 +147,31 @@ struct ending_plan ending_decide(struct arena *a, const struct ending_facts *f)
 	}
 	map_deinit(&ended);
 	return p;
+}
+
+static bool is_account(const struct value *binding, const struct value *subject, const char *user)
+{
+	scoped_arena a = { 0 };
+	const char *ns, *name;
+
+	if (!user_is_service_account(&a, user, &ns, &name) ||
+	    !value_is(value_get(subject, "name"), name))
+		return false;
+	if (value_empty(value_get(subject, "namespace")))
+		return strcmp(metadata_namespace(&a, binding), ns) == 0;
+	return value_is(value_get(subject, "namespace"), ns);
+}
+
+bool ending_is_bound(const struct value *binding, const char *user, const struct value *groups)
+{
+	VALUE_FOR(subject, value_get(binding, "subjects")) {
+		const struct value *kind = value_get(subject, "kind"),
+				   *name = value_get(subject, "name");
+
+		if ((value_is(kind, "User") && value_is(name, user)) ||
+		    (value_is(kind, "Group") && value_list_has(groups, value_bytes(name))) ||
+		    (value_is(kind, "ServiceAccount") && is_account(binding, subject, user)))
+			return true;
+	}
+	return false;
 }

@@ -228,7 +228,7 @@ static void print_tasks(const struct theft *t)
 	if (t->role != DISK_MASTER && t->machine->node[0] != '\0') {
 		stolen_print_list(a, "Change the values of the Secrets of its pods:", &t->secrets);
 		stolen_print_task(
-			"Change those of pods that ran there earlier, the certificates and "
+			"Change the Secrets of pods that ran there earlier, the certificates and "
 			"passwords of Ingresses and Gateways, the logins for registries, "
 			"and the keys for S3 if volumes are backed up.");
 	}

@@ -136,3 +136,37 @@ TEST(ending, a_disk_has_the_keys_of_its_highest_role)
 		CHECK_INT(keys, cases[i].keys);
 	}
 }
+
+TEST(ending, a_binding_names_a_suspect)
+{
+	static const struct {
+		const char *user, *kind, *name, *ns;
+		bool is_bound;
+	} cases[] = {
+		{ "anna", "User", "anna", "", true },
+		{ "anna", "User", "web", "", false },
+		{ "anna", "Group", "web", "", true },
+		{ "anna", "Group", "anna", "", false },
+		{ "anna", "ServiceAccount", "anna", "", false },
+		{ "system:serviceaccount:shop:ci", "ServiceAccount", "ci", "", true },
+		{ "system:serviceaccount:shop:ci", "ServiceAccount", "ci", "blog", false },
+		{ "system:serviceaccount:blog:ci", "ServiceAccount", "ci", "", false },
+		{ "system:serviceaccount:blog:ci", "ServiceAccount", "ci", "blog", true },
+		{ "system:serviceaccount:blog:ci", "User", "system:serviceaccount:blog:ci", "",
+		  true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_arena a = { 0 };
+		const char *text =
+			arena_printf(&a,
+				     "{\"metadata\":{\"namespace\":\"shop\"},\"subjects\":"
+				     "[{\"kind\":\"%s\",\"name\":\"%s\",\"namespace\":\"%s\"}]}",
+				     cases[i].kind, cases[i].name, cases[i].ns);
+		struct value binding, groups = value_list();
+
+		value_append(&a, &groups, value_str("web"));
+		CHECK_OK(json_parse(&a, BYTES_STR(text), &binding));
+		CHECK_INT(ending_is_bound(&binding, cases[i].user, &groups), cases[i].is_bound);
+	}
+}
