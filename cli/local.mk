@@ -207,6 +207,8 @@ cli_libcli_a_SOURCES = \
 	cli/support/support.c \
 	cli/upgrade/cluster.c \
 	cli/volumes/backups.c \
+	cli/volumes/choice.c \
+	cli/volumes/choice.h \
 	cli/volumes/holder.c \
 	cli/volumes/kept.c \
 	cli/volumes/list.c \
@@ -229,6 +231,7 @@ check_PROGRAMS += tests/unit/cli/check-cli
 tests_unit_cli_check_cli_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS) $(net_libnet_a_CPPFLAGS)
 tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/archive_copy.c \
+	tests/unit/cli/backup_choice.c \
 	tests/unit/cli/check_unit.c \
 	tests/unit/cli/daemon.c \
 	tests/unit/cli/support.c \

@@ -18,12 +18,6 @@ static int compare_backups(const void *x, const void *y)
 	return bytes_cmp(value_get_bytes(x, "time"), value_get_bytes(y, "time"));
 }
 
-bool backups_share_moment(const struct value *one, const struct value *other)
-{
-	return value_get(one, "moment") != NULL && value_same_text(one, other, "moment") &&
-	       value_same_text(one, other, "namespace") && value_same_text(one, other, "time");
-}
-
 /* `backups` is sorted, so those of one moment are neighbours. */
 static void link_siblings(struct arena *a, const struct value *backups)
 {

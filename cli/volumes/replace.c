@@ -416,6 +416,7 @@ static const char *describe_command(const struct claim_call *c)
 	static const char *const options[] = {
 		"namespace", "as", "class", "size", "node", "backup"
 	};
+	static const char *const flags[] = { "together", "alone" };
 	const char *text = arena_printf(c->a, "tripod volumes %s %s", call_verb(c->call),
 					c->call->arguments[0] ?: "--lost");
 
@@ -423,7 +424,10 @@ static const char *describe_command(const struct claim_call *c)
 		if (call_text(c->call, options[i]) != NULL)
 			text = arena_printf(c->a, "%s --%s %s", text, options[i],
 					    call_text(c->call, options[i]));
-	return call_has(c->call, "together") ? arena_printf(c->a, "%s --together", text) : text;
+	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
+		if (call_has(c->call, flags[i]))
+			text = arena_printf(c->a, "%s --%s", text, flags[i]);
+	return text;
 }
 
 /* The new volume must be where the claim's pods can run. `user` is one of them, or NULL. */
@@ -476,11 +480,11 @@ static struct value make_template(const struct claim_call *c, const struct repla
 	struct arena *a = c->a;
 
 	part = value_need_object(a, &claim, "spec");
-	if (class != NULL) {
+	if (class != NULL && !wanted->follows) {
 		value_set_str(a, part, "storageClassName", class);
 		value_remove(part, "volumeAttributesClassName");
 	}
-	if (size != NULL)
+	if (size != NULL && !wanted->follows)
 		value_set(
 			a, part, "resources",
 			OBJECT_OF(a, { "requests", OBJECT_OF(a, { "storage", value_str(size) }) }));

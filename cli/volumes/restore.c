@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: `tripod volumes restore`, of one claim, of those of one moment, or of all that have lost
- * their volume. [fields: unchecked]
+ * wiring: `tripod volumes restore`, of a claim or of all that have lost their volume. The claims
+ * that were saved at one moment go back together. [fields: unchecked]
  */
 #include <stdio.h>
 
@@ -19,34 +19,58 @@ static bool wants_latest(const struct claim_call *c)
 	return strcmp(call_text(c->call, "backup") ?: "", "latest") == 0;
 }
 
+/* The bucket does not say which backups belong together. */
+static bool wants_siblings(const struct claim_call *c)
+{
+	return !call_has(c->call, "alone") && !call_has(c->call, "as") && !wants_latest(c);
+}
+
+static void mention_newer(const struct claim_call *c, const struct value *chosen,
+			  const struct value *newest)
+{
+	if (chosen == newest)
+		return;
+	progress("%s/%s: the newer %s is passed over, since %s not consistent. To restore it, run "
+		 "'tripod volumes restore %s -n %s --backup %s'",
+		 c->ns, c->name, backups_describe(c->a, newest),
+		 value_true(value_get(newest, "consistent")) ? "one that was saved with it is"
+							     : "it is",
+		 c->name, c->ns, terminal_printable(c->a, value_get_cstr(c->a, newest, "id")));
+}
+
 /*
  * A StatefulSet replaces a deleted claim with an empty one, whose backups are then the newest. So
- * the newest is the default only if its claim continues the data of the earlier ones.
+ * there is a default only if the last claim continues the data of the earlier ones.
  */
 static struct err *choose_backup(const struct claim_call *c, const struct value **ret)
 {
 	const char *id = wants_latest(c) ? NULL : call_text(c->call, "backup");
+	const struct value *newest = NULL;
 	struct value backups;
 
-	*ret = NULL;
-	TRY(backups_list(c, c->ns, c->name, &backups));
+	TRY(backups_list(c, c->ns, NULL, &backups));
 	VALUE_FOR(backup, &backups)
-		if (id == NULL || value_is(value_get(backup, "id"), id) ||
-		    value_is(value_get(backup, "time"), id))
-			*ret = backup;
-	if (*ret == NULL)
+		if (value_is(value_get(backup, "claim"), c->name) &&
+		    (id == NULL || value_is(value_get(backup, "id"), id) ||
+		     value_is(value_get(backup, "time"), id)))
+			newest = backup;
+	*ret = newest;
+	if (newest == NULL)
 		return err_new(ERR_NOT_FOUND, "the claim %s/%s has no %sbackup", c->ns, c->name,
 			       id != NULL ? "such " : "");
 	if (call_has(c->call, "backup"))
 		return NULL;
 	VALUE_FOR(backup, &backups)
-		if (!value_same_text(backup, *ret, "uid") &&
-		    !volume_claim_continues(value_get(*ret, "template"),
+		if (value_is(value_get(backup, "claim"), c->name) &&
+		    !value_same_text(backup, newest, "uid") &&
+		    !volume_claim_continues(value_get(newest, "template"),
 					    value_get_bytes(backup, "uid")))
 			return err_new(ERR_CONFLICT,
 				       "several claims have had this name: choose a '--backup' "
 				       "from 'tripod volumes backups %s -n %s'",
 				       c->name, c->ns);
+	*ret = backups_choose(&backups, (size_t)(newest - value_items(&backups)));
+	mention_newer(c, *ret, newest);
 	return NULL;
 }
 
@@ -109,7 +133,7 @@ static struct err *add_siblings(const struct claim_call *c, struct restore_set *
 	TRY(backups_list(c, c->ns, NULL, &backups));
 	VALUE_FOR(backup, &backups) {
 		struct claim_call sibling = *c;
-		struct replacement r = { 0 };
+		struct replacement r = { .follows = !call_has(c->call, "together") };
 
 		if (!backups_share_moment(backup, own) || value_same_text(backup, own, "claim") ||
 		    set->count == VOLUME_GROUP_MAX)
@@ -123,7 +147,8 @@ static struct err *add_siblings(const struct claim_call *c, struct restore_set *
 	}
 	if ((int64_t)set->count != value_integer(value_get(own, "claims")))
 		return err_new(ERR_NOT_FOUND,
-			       "not all claims still have their backup of that moment");
+			       "not all claims still have their backup of that moment: choose "
+			       "another '--backup', or restore this claim '--alone'");
 	return NULL;
 }
 
@@ -143,7 +168,7 @@ static const struct value *find_last_shared(const struct value *backups, const s
 static void warn_of_mixed_moments(const struct claim_call *c, const struct value *shared)
 {
 	progress("warning: %s/%s may not match %s afterwards. To restore them to one moment, run "
-		 "'tripod volumes restore %s -n %s --together --backup %s'",
+		 "'tripod volumes restore %s -n %s --backup %s'",
 		 c->ns, c->name, backups_name_siblings(c->a, shared), c->name, c->ns,
 		 terminal_printable(c->a, value_get_cstr(c->a, shared, "id")));
 }
@@ -164,8 +189,18 @@ static struct err *warn_if_alone(const struct claim_call *c, const struct value 
 static struct err *confirm_restart(const struct claim_call *c, const struct restore_set *set)
 {
 	const char *sentence =
-		arena_printf(c->a, "the pods of the claim are restarted with the data of the %s",
-			     describe_choice(c, set->backups[0]));
+		set->count > 1
+			? arena_printf(c->a,
+				       "the pods of these %zu claims are restarted with the data "
+				       "of %s ('--alone' restores only %s)",
+				       set->count,
+				       terminal_printable(
+					       c->a, value_get_cstr(c->a, set->backups[0], "time")),
+				       c->name)
+			: arena_printf(
+				  c->a,
+				  "the pods of the claim are restarted with the data of the %s",
+				  describe_choice(c, set->backups[0]));
 
 	for (size_t i = 0; i < set->count; i++)
 		if (!value_empty(&set->replacements[i].old))
@@ -193,7 +228,8 @@ static struct err *restore_claim(const struct claim_call *c)
 	if (!value_empty(&r.old) && as != NULL)
 		return err_new(ERR_CONFLICT, "the claim %s/%s exists", target.ns, target.name);
 	add_to_set(&set, &target, backup, r);
-	if (call_has(c->call, "together"))
+	if (call_has(c->call, "together") ||
+	    (wants_siblings(c) && value_get(backup, "moment") != NULL))
 		TRY(add_siblings(c, &set));
 	else if (as == NULL)
 		TRY(warn_if_alone(c, backup));
@@ -208,8 +244,15 @@ static struct err *restore_claim(const struct claim_call *c)
 
 struct candidate {
 	struct claim_call c;
-	enum { CANDIDATE_SKIPPED, CANDIDATE_PROBED, CANDIDATE_LOST, CANDIDATE_RESTORED } state;
-	const struct value *backup;
+	enum {
+		CANDIDATE_SKIPPED,
+		CANDIDATE_PROBED,
+		CANDIDATE_INTACT,
+		CANDIDATE_LOST,
+		CANDIDATE_RESTORED
+	} state;
+	bool is_empty; /* It is lost only by that sign, and may be meant to be empty. */
+	const struct value *backup, *newest;
 	const struct value *shared; /* See find_last_shared. */
 	struct replacement replacement;
 	struct value users;
@@ -220,9 +263,9 @@ static struct err *set_verdict(struct candidate *k, bool is_empty)
 {
 	const struct value patch = volume_claim_verified_patch(k->c.a, &k->replacement.old);
 
-	k->state = is_empty ? CANDIDATE_LOST : CANDIDATE_SKIPPED;
-	progress("%s/%s: the volume %s", k->c.ns, k->c.name,
-		 is_empty ? "is empty" : "has data, and stays");
+	k->state = is_empty ? CANDIDATE_LOST : CANDIDATE_INTACT;
+	k->is_empty = is_empty;
+	progress("%s/%s: the volume %s", k->c.ns, k->c.name, is_empty ? "is empty" : "has data");
 	if (is_empty || !volume_claim_is_unverified(&k->replacement.old))
 		return NULL;
 	return object_request(&k->c, "PATCH", claim_path(&k->c, CLAIMS, k->c.name), &patch, NULL);
@@ -354,7 +397,7 @@ static struct err *examine_claim(struct candidate *k)
 	TRY(object_get(c, claim_path(c, CLAIMS, c->name), &k->replacement.old));
 	if (resumed || value_empty(claim) || metadata_is_deleting(claim))
 		return NULL;
-	if (!volume_claim_continues(claim, value_get_bytes(k->backup, "uid"))) {
+	if (!volume_claim_continues(claim, value_get_bytes(k->newest, "uid"))) {
 		progress("%s/%s: skipped, since only an earlier claim of this name has backups",
 			 c->ns, c->name);
 		return NULL;
@@ -424,7 +467,7 @@ static const char *find_shared_node(const struct candidate *first, const struct 
 	return NULL;
 }
 
-/* Each name of a claim, with its newest backup. */
+/* Each name of a claim, with the backup to restore. */
 static struct err *list_candidates(const struct claim_call *c, struct candidate **ret,
 				   size_t *ret_count)
 {
@@ -432,16 +475,17 @@ static struct err *list_candidates(const struct claim_call *c, struct candidate 
 
 	TRY(backups_list(c, call_text(c->call, "namespace"), NULL, &backups));
 	for (size_t i = value_count(&backups); i-- > 0;) {
-		struct candidate k = { *c, .backup = value_at(&backups, i) };
+		struct candidate k = { *c, .newest = value_at(&backups, i) };
 		const char *path;
 
-		k.c.ns = value_get_cstr(c->a, k.backup, "namespace");
-		k.c.name = value_get_cstr(c->a, k.backup, "claim");
+		k.c.ns = value_get_cstr(c->a, k.newest, "namespace");
+		k.c.name = value_get_cstr(c->a, k.newest, "claim");
 		TRY(claim_check_name(k.c.ns) ?: claim_check_name(k.c.name));
 		path = claim_path(&k.c, CLAIMS, k.c.name);
 		if (value_get(&seen, path) != NULL)
 			continue;
 		value_set(c->a, &seen, path, value_bool(true));
+		k.backup = wants_latest(c) ? k.newest : backups_choose(&backups, i);
 		k.shared = find_last_shared(&backups, &k.c);
 		ARENA_GROW_BY_COUNT(c->a, *ret, *ret_count);
 		(*ret)[(*ret_count)++] = k;
@@ -455,12 +499,43 @@ static bool is_lost_with(const struct candidate *k, const struct candidate *othe
 	       (other == k || backups_share_moment(k->backup, other->backup));
 }
 
-/* A sibling may still have its volume, or a later backup. */
+static bool survives_beside(const struct candidate *k, const struct candidate *other)
+{
+	return k->state == CANDIDATE_LOST && other->state == CANDIDATE_INTACT &&
+	       backups_share_moment(k->backup, other->backup);
+}
+
+/* Their old volumes are kept. An empty volume is too weak a sign to take newer data out of use. */
+static void join_survivors(struct candidate *all, size_t count)
+{
+	for (struct candidate *k = all; k < all + count; k++) {
+		for (struct candidate *other = all; other < all + count && !k->is_empty; other++) {
+			if (!survives_beside(k, other))
+				continue;
+			other->state = CANDIDATE_LOST;
+			other->replacement.follows = true;
+			progress("%s/%s goes back too, since it was saved with %s; '--alone' "
+				 "leaves it as it is",
+				 other->c.ns, other->c.name, k->c.name);
+		}
+	}
+	for (struct candidate *k = all; k < all + count; k++)
+		for (const struct candidate *other = all; other < all + count; other++)
+			if (survives_beside(k, other))
+				report_failure(k,
+					       err_new(ERR_CONFLICT,
+						       "it was saved with %s, which has newer "
+						       "data: run 'tripod volumes restore %s -n "
+						       "%s' for both to go back, or add '--alone'",
+						       other->c.name, k->c.name, k->c.ns));
+}
+
+/* A sibling may have a later backup, or stay as it is. */
 static void warn_unless_whole(const struct candidate *all, size_t count, const struct candidate *k)
 {
 	size_t lost = 0;
 
-	if (k->state != CANDIDATE_LOST || k->shared == NULL)
+	if (k->shared == NULL)
 		return;
 	for (size_t i = 0; i < count; i++)
 		lost += is_lost_with(k, &all[i]);
@@ -508,18 +583,23 @@ static struct err *restore_lost(const struct claim_call *c)
 			report_failure(&all[i], remove_occupant(&all[i]));
 	mount.within_ms = min(mount.within_ms, (uint64_t)PROBE_MS);
 	mount.begun_ms = system_monotonic_ms();
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++)
 		if (all[i].state == CANDIDATE_PROBED)
 			report_failure(&all[i], end_probe(&all[i], mount));
-		lost += all[i].state == CANDIDATE_LOST;
+	if (wants_siblings(c))
+		join_survivors(all, count);
+	for (size_t i = 0; i < count; i++) {
+		if (all[i].state != CANDIDATE_LOST)
+			continue;
+		lost++;
+		mention_newer(&all[i].c, all[i].backup, all[i].newest);
+		warn_unless_whole(all, count, &all[i]);
 	}
 	if (lost == 0) {
 		if (c->call->status == 0)
 			printf("There is no claim to restore.\n");
 		return NULL;
 	}
-	for (size_t i = 0; i < count; i++)
-		warn_unless_whole(all, count, &all[i]);
 	TRY(confirm_destruction(
 		c->call,
 		arena_printf(c->a, "%zu of the claims will be restored to new volumes", lost)));

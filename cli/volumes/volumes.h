@@ -5,6 +5,7 @@
 
 #include "api/machinery/tripod/volume_tasks.h"
 #include "cli/grammar/confirm.h"
+#include "cli/volumes/choice.h"
 #include "daemon/client/masters.h"
 #include "daemon/client/terminal.h"
 
@@ -103,6 +104,7 @@ struct replacement {
 	const char *repository, *backup;
 	const char *backup_uid; /* Of the claim that was saved. */
 	const char *node; /* Preferred for the new volume; may be NULL. Afterwards its node. */
+	bool follows; /* Nobody has named the claim, so --class and --size are not meant for it. */
 };
 /*
  * Gives claims of c->ns new volumes with that content, by --class, --size and --node. No pod runs with
@@ -121,7 +123,6 @@ struct err *replace_resume(const struct claim_call *c, bool *ret_found) MUST_CHE
  */
 struct err *backups_list(const struct claim_call *c, const char *ns, const char *claim,
 			 struct value *ret) MUST_CHECK;
-bool backups_share_moment(const struct value *one, const struct value *other);
 const char *backups_name_siblings(struct arena *a, const struct value *backup); /* "" = none. */
 const char *backups_describe(struct arena *a, const struct value *backup);
 /* Has the controller restore a backup to the temporary claim of `policy`, which `holder` mounts. */
