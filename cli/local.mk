@@ -89,6 +89,8 @@ cli_libcli_a_SOURCES = \
 	cli/doctor/collect_kubeconfig.c \
 	cli/doctor/collect_local.c \
 	cli/doctor/collect_masters.c \
+	cli/doctor/losses.c \
+	cli/doctor/losses.h \
 	cli/doctor/space.c \
 	cli/doctor/space.h \
 	cli/doctor/doctor.c \

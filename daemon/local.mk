@@ -120,6 +120,7 @@ tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/health_hosts.c \
 	tests/unit/daemon/health_machines.c \
 	tests/unit/daemon/health_mistakes.c \
+	tests/unit/daemon/health_losses.c \
 	tests/unit/daemon/health_objects.c \
 	tests/unit/daemon/identity.c \
 	tests/unit/daemon/query.c \

@@ -69,6 +69,7 @@ health_libhealth_a_SOURCES = \
 	health/process/steps.h \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
+	health/storage/volume_facts.h \
 	health/thresholds.c \
 	health/thresholds.h \
 	health/wording.c \

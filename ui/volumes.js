@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The overview's cards about volumes: their copies, their backups, and unfinished restores and moves.
+// The overview's cards about volumes: what they would lose, their copies and backups, and unfinished restores and moves.
 import { optional, resourcePath } from "./api.js";
 import { age, card, chip, h } from "./dom.js";
 import { CLAIMS, listAddress, objectLink } from "./links.js";
@@ -24,6 +24,16 @@ function copiesCard(records) {
 		firstOf(troubled, (v) => [
 			h("p", {}, v.claim && !v.isSnapshot ? claimLink(...v.claim.split("/")) : objectLink(VOLUMES, "", v.name), " ", statusCell("Status", { Status: v.phase }), ` ${v.copies.map(describe).join(", ")}`),
 			dim(v.message)]));
+}
+
+function lossesCard({ count, worst }) {
+	const tones = { Everything: "bad", SinceBackup: "warn", Nothing: "good" };
+
+	return count > 0 && card("What would be lost",
+		worst.flatMap((c) => [
+			h("p", {}, claimLink(c.namespace, c.claim), " with a machine ", chip(tones[c.machineFate], c.lostWithMachine), " with the site ", chip(tones[c.siteFate], c.lostWithSite)),
+			dim(`copies: ${c.copies}; backup: ${c.backup}`)]),
+		count > worst.length && dim(`and ${count - worst.length} more: see "tripod volumes -A"`));
 }
 
 function backupTrouble(b) {
@@ -52,7 +62,7 @@ function replacementsCard(replacements) {
 // Resolves with false if there is nothing to show.
 export async function loadVolumeCards(signal) {
 	const [records, report] = await Promise.all([optional(resourcePath(VOLUMES), signal), optional("/ui/volumes", signal)]);
-	const cards = [copiesCard(records?.items || []), backupsCard(report?.backups || []), replacementsCard(report?.replacements || [])];
+	const cards = [lossesCard(report?.losses || {}), copiesCard(records?.items || []), backupsCard(report?.backups || []), replacementsCard(report?.replacements || [])];
 
 	return cards.some(Boolean) && h("div", { className: "cards" }, cards);
 }

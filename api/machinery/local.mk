@@ -275,6 +275,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/node_tunnel.h \
 	api/machinery/tripod/node_unreachable.h \
 	api/machinery/tripod/own_names.h \
+	api/machinery/tripod/volumes/volume_risk.c \
+	api/machinery/tripod/volumes/volume_risk.h \
 	api/machinery/tripod/volume_tasks.c \
 	api/machinery/tripod/volume_tasks.h \
 	api/machinery/tripod/wireguard_key.h \
@@ -326,6 +328,7 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/kind_names.c \
 	tests/unit/api_machinery/line_diff.c \
 	tests/unit/api_machinery/loss.c \
+	tests/unit/api_machinery/volume_risk.c \
 	tests/unit/api_machinery/patch.c \
 	tests/unit/api_machinery/patch_properties.c \
 	tests/unit/api_machinery/quantity.c \

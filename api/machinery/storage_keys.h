@@ -34,6 +34,7 @@
 #define KEYS_PODS                    KEYS_ROOT "pods/"
 #define KEYS_PRIORITY_CLASSES        KEYS_ROOT "priorityclasses/"
 #define KEYS_PRIORITY_LEVELS         KEYS_ROOT "prioritylevelconfigurations/"
+#define KEYS_REPLICATED_VOLUMES      KEYS_ROOT "replicatedvolumes/"
 #define KEYS_REPLICATION_CONTROLLERS KEYS_ROOT "controllers/"
 #define KEYS_RESOURCE_QUOTAS         KEYS_ROOT "resourcequotas/"
 #define KEYS_RESOURCE_SLICES         KEYS_ROOT "resourceslices/"

@@ -22,7 +22,6 @@
 
 /* A file can have any date, such as 1970, which would put the revisions far ahead of the clock. */
 #define SNAPSHOT_AGE_S_MAX (7 * 24 * 3600)
-#define REPLICATED         KEYS_ROOT "replicatedvolumes/"
 #define REPOSITORIES       KEYS_SECRETS VOLUME_REPOSITORY_NAMESPACE "/" VOLUME_REPOSITORY_PREFIX
 
 struct reviewer {
@@ -142,7 +141,7 @@ static struct err *note_volume(void *data, const struct database_row *row)
 		value_append(r->a, &r->volumes, value_str(arena_text(r->a, row->key)));
 	if (bytes_has_prefix(row->key, BYTES_STR(KEYS_KEPT_VOLUMES)))
 		value_append(r->a, &r->kept, value_str(arena_text(r->a, row->key)));
-	if (bytes_has_prefix(row->key, BYTES_STR(REPLICATED)))
+	if (bytes_has_prefix(row->key, BYTES_STR(KEYS_REPLICATED_VOLUMES)))
 		value_append(r->a, &r->replicated, value_str(arena_text(r->a, row->key)));
 	if (bytes_has_prefix(row->key, BYTES_STR(REPOSITORIES)))
 		value_append(r->a, &r->repositories, value_str(arena_text(r->a, row->key)));

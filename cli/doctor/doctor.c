@@ -7,6 +7,7 @@
 #include "api/server/state/health_report.h"
 #include "cli/client/find.h"
 #include "cli/doctor/collect.h"
+#include "cli/doctor/losses.h"
 #include "cli/doctor/space.h"
 #include "cli/output/listing.h"
 #include "daemon/client/terminal.h"
@@ -37,8 +38,11 @@ static void add_rows(struct listing *l, const struct value *finding)
 	LISTING_ROW(l, "", "", arena_printf(a, "-> %s", value_get_cstr(a, finding, "advice")));
 }
 
-static void print_findings(struct call *call, struct value report, struct value space)
+/* `facts` is NULL if a master has judged. */
+static void print_findings(struct call *call, struct value report, const struct value *facts)
 {
+	const struct value space = doctor_list_space(call->a, facts),
+			   losses = doctor_list_losses(call->a, facts);
 	struct value counts = value_object();
 	struct listing l = { .a = call->a };
 	size_t hidden = 0, effects = 0;
@@ -65,8 +69,11 @@ static void print_findings(struct call *call, struct value report, struct value 
 	if (hidden > 0)
 		listing_note(&l, arena_printf(call->a, "'-o json' shows %zu more", hidden));
 	value_set(call->a, &report, "space", space);
-	if (!call_wants_json(call))
+	value_set(call->a, &report, "losses", losses);
+	if (!call_wants_json(call)) {
 		doctor_print_space(call->a, &space);
+		doctor_print_losses(call->a, &losses);
+	}
 	if (counts.len == 0 && effects == 0 && !call_wants_json(call))
 		progress("no problem found");
 	listing_print_as(&l, call_wants_json(call), report);
@@ -128,7 +135,7 @@ static struct err *show_namespace(struct call *call, const char *ns)
 	if (e != NULL)
 		return err_copy(e);
 	json_numbers(&report);
-	print_findings(call, report, value_list());
+	print_findings(call, report, NULL);
 	if (!call_wants_json(call))
 		progress("changes of the last two minutes may not show yet");
 	return NULL;
@@ -169,7 +176,6 @@ struct err *run_doctor(struct call *call)
 	if (e != NULL && !knows_only_this_machine(&facts))
 		return e;
 	if (e == NULL || findings_count(&found, FINDING_ERROR) > 0)
-		print_findings(call, findings_report(call->a, &found),
-			       doctor_list_space(call->a, &facts));
+		print_findings(call, findings_report(call->a, &found), &facts);
 	return e;
 }

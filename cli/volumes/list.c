@@ -5,9 +5,10 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/filled_volume.h"
-#include "api/machinery/tripod/local_path.h"
+#include "api/machinery/tripod/volumes/volume_risk.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/map.h"
+#include "base/os/system_clock.h"
 #include "cli/output/listing.h"
 #include "cli/volumes/volumes.h"
 #include "daemon/client/masters.h"
@@ -17,10 +18,16 @@
 static const struct {
 	const char *heading, *key;
 } columns[] = {
-	{ "NAMESPACE", "namespace" }, { "CLAIM", "name" },
-	{ "CLASS", "class" },         { "SIZE", "size" },
-	{ "STATUS", "status" },       { "REPLICATION", "replication" },
-	{ "COPIES", "copies" },       { "LAST BACKUP", "lastBackup" },
+	{ "NAMESPACE", "namespace" },
+	{ "CLAIM", "name" },
+	{ "CLASS", "class" },
+	{ "SIZE", "size" },
+	{ "STATUS", "status" },
+	{ "REPLICATION", "replication" },
+	{ "COPIES", "copies" },
+	{ "LAST BACKUP", "lastBackup" },
+	{ "LOST WITH A MACHINE", "lostWithMachine" },
+	{ "WITH THE SITE", "lostWithSite" },
 };
 
 static struct value text_at(const struct value *object, const char *path)
@@ -47,30 +54,39 @@ static struct value describe_copies(struct arena *a, const struct value *record)
 }
 
 /* record: the claim's ReplicatedVolume, or NULL. */
-static struct value describe_claim(struct arena *a, const struct value *claim,
+static struct value describe_claim(struct arena *a, const struct volume_risk *risk,
 				   const struct value *record)
 {
-	const struct value backup = volume_document_get(a, claim, VOLUME_BACKUP_STATUS_NOTE);
-	/* Its annotation may come with a manifest, and the masters correct only those of bound claims. */
-	const bool is_pending = value_is(value_path(claim, "status.phase"), "Pending");
-
-	return OBJECT_OF(
+	static const char *const of_risk[] = { "copies",   "lostWithMachine", "lostWithSite",
+					       "machine",  "machineFate",     "siteFate",
+					       "declined", "backup",          "backupAgeSeconds" };
+	const struct value *claim = risk->claim;
+	const struct value backup = volume_document_get(a, claim, VOLUME_BACKUP_STATUS_NOTE),
+			   losses = volume_risk_row(a, risk);
+	const char *problem = volume_claim_is_unverified(claim)
+				      ? "it may be lost: " VOLUME_UNVERIFIED_ADVICE
+				      : volume_risk_describe_outage(a, risk);
+	struct value row = OBJECT_OF(
 		a, { "namespace", text_at(claim, "metadata.namespace") },
 		{ "name", text_at(claim, "metadata.name") },
 		{ "class", text_at(claim, "spec.storageClassName") },
 		{ "volume", text_at(claim, "spec.volumeName") },
 		{ "replication", text_at(record, "status.phase") },
 		{ "replicationProblem", text_at(record, "status.message") },
-		{ "copies", describe_copies(a, record) },
-		{ "lastBackup", is_pending ? value_str("") : text_at(&backup, "last.time") },
+		{ "lastBackup",
+		  risk->backup_age_s < 0 ? value_str("") : text_at(&backup, "last.time") },
 		{ "backupProblem", text_at(&backup, "problem") },
 		{ "backupWaiting", text_at(&backup, "waiting") },
-		{ "dataProblem", value_str(volume_claim_is_unverified(claim)
-						   ? "it may be lost: " VOLUME_UNVERIFIED_ADVICE
-						   : "") },
+		{ "dataProblem", value_str(problem ?: "") },
 		{ "size", text_at(claim, "status.capacity.storage") },
 		{ "status", metadata_is_deleting(claim) ? value_str("Terminating")
 							: text_at(claim, "status.phase") });
+
+	for (size_t i = 0; i < ARRAY_SIZE(of_risk); i++)
+		value_take(a, &row, &losses, of_risk[i]);
+	if (record != NULL) /* Also those that are not current. */
+		value_set(a, &row, "copies", describe_copies(a, record));
+	return row;
 }
 
 static void print_problem(struct arena *a, const struct value *row, const char *subject,
@@ -85,7 +101,7 @@ static void print_problem(struct arena *a, const struct value *row, const char *
 static void print_rows(struct call *call, struct value rows)
 {
 	const char *cells[ARRAY_SIZE(columns)];
-	struct listing l = { .a = call->a };
+	struct listing l = { .a = call->a, .styles = "..??.?.?.." };
 
 	for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
 		cells[i] = columns[i].heading;
@@ -107,25 +123,39 @@ static void print_rows(struct call *call, struct value rows)
 	}
 }
 
-/* By name, and new clones also by the uid of their claim. */
-static struct err *index_records(const struct claim_call *c, struct map *ret)
+/* A team may not see these objects. *ret is then NULL. */
+static struct err *list_if_allowed(const struct claim_call *c, const char *path,
+				   const struct value **ret)
 {
-	struct value list;
-	struct err *e = object_list(c, "/apis/tripod.io/v1/replicatedvolumes", &list);
+	struct value *list = ARENA_NEW(c->a, struct value);
+	struct err *e = object_list(c, path, list);
 
-	if (e != NULL && e->code == ERR_FORBIDDEN)
+	*ret = e == NULL ? list : NULL;
+	if (e == NULL)
+		json_numbers(list);
+	return error_unless(e, ERR_FORBIDDEN);
+}
+
+static struct err *read_lists(const struct claim_call *c, struct volume_lists *ret)
+{
+	TRY(list_if_allowed(c, "/apis/tripod.io/v1/replicatedvolumes", &ret->records));
+	if (ret->records == NULL)
 		progress("warning: copies are not shown, since you may not list ReplicatedVolumes");
-	if (e != NULL)
-		return error_unless(e, ERR_FORBIDDEN);
-	json_numbers(&list);
-	VALUE_FOR(record, &list) {
+	TRY(list_if_allowed(c, "/api/v1/persistentvolumes", &ret->volumes));
+	TRY(list_if_allowed(c, "/api/v1/nodes", &ret->nodes));
+	return list_if_allowed(c, CLASSES, &ret->classes);
+}
+
+/* By name, and new clones also by the uid of their claim. */
+static void index_records(const struct value *list, struct map *ret)
+{
+	VALUE_FOR(record, list) {
 		const struct value *owner = metadata_label(record, FILL_OWNER_LABEL);
 
 		map_set(ret, metadata_name_bytes(record), (void *)record);
 		if (owner != NULL && !metadata_is_deleting(record))
 			map_set(ret, value_bytes(owner), (void *)record);
 	}
-	return NULL;
 }
 
 /* A claim that is not bound yet may have one that says why. */
@@ -139,45 +169,13 @@ static const struct value *find_record(struct arena *a, const struct map *record
 	return map_get(records, BYTES_STR(name)) ?: map_get(records, metadata_uid_bytes(claim));
 }
 
-/* Sets the problem of rows whose local-path volume has no node. A team may not see that. */
-static struct err *mark_stranded(const struct claim_call *c, struct value *rows)
-{
-	struct map present = { 0 }, stranded = { 0 };
-	struct value volumes, nodes;
-	struct err *e = object_list(c, "/api/v1/persistentvolumes", &volumes)
-				?: object_list(c, "/api/v1/nodes", &nodes);
-
-	if (e != NULL)
-		return error_unless(e, ERR_FORBIDDEN);
-	VALUE_FOR(node, &nodes)
-		map_set(&present, metadata_name_bytes(node), (void *)node);
-	VALUE_FOR(volume, &volumes) {
-		const struct value *node = metadata_annotation(volume, LOCAL_PATH_NODE_NOTE);
-
-		if (!value_empty(node) && map_get(&present, value_bytes(node)) == NULL)
-			map_set(&stranded, metadata_name_bytes(volume), (void *)node);
-	}
-	for (size_t i = 0; i < value_count(rows); i++) {
-		struct value *row = value_at(rows, i);
-		const struct value *node = map_get(&stranded, value_get_bytes(row, "volume"));
-
-		if (node != NULL && value_empty(value_get(row, "dataProblem")))
-			value_set_str(c->a, row, "dataProblem",
-				      arena_printf(c->a,
-						   "it is on the node %s, which does not exist: "
-						   "see 'tripod doctor'",
-						   value_cstr(c->a, node)));
-	}
-	map_deinit(&present);
-	map_deinit(&stranded);
-	return NULL;
-}
-
 struct err *run_volumes_list(struct call *call)
 {
 	struct value claims, rows = value_list();
 	scoped_masters masters = { 0 };
 	struct map records = { 0 };
+	struct volume_lists lists;
+	struct volume_index index;
 	struct claim_call c;
 	struct err *e;
 
@@ -188,12 +186,16 @@ struct err *run_volumes_list(struct call *call)
 	if (e != NULL && e->code == ERR_FORBIDDEN && !call_has(call, "namespace"))
 		e = err_wrap(e, "name your namespace with --namespace");
 	TRY(e);
-	TRY(index_records(&c, &records));
-	VALUE_FOR(claim, &claims)
+	TRY(read_lists(&c, &lists));
+	index = volume_index_make(call->a, lists, system_wall_s());
+	index_records(lists.records, &records);
+	VALUE_FOR(claim, &claims) {
+		const struct volume_risk risk = volume_risk_assess(call->a, &index, claim);
+
 		value_append(call->a, &rows,
-			     describe_claim(call->a, claim, find_record(call->a, &records, claim)));
+			     describe_claim(call->a, &risk, find_record(call->a, &records, claim)));
+	}
 	map_deinit(&records);
-	TRY(mark_stranded(&c, &rows));
 	print_rows(call, rows);
 	return NULL;
 }

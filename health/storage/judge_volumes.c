@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: findings about volumes and claims. A blamed claim explains its pods. [fields: unchecked] */
 #include "api/machinery/quantity.h"
-#include "api/machinery/tripod/replicated.h"
+#include "api/machinery/tripod/node_unreachable.h"
 #include "health/judge.h"
+#include "health/storage/volume_facts.h"
 
-#define COMPARED_MAX   64 /* With more Available volumes, none is named for a pending claim. */
-#define HOSTNAME_LABEL "kubernetes.io/hostname"
-#define GUIDE          "docs/repair/volumes.md"
+#define COMPARED_MAX 64 /* With more Available volumes, none is named for a pending claim. */
+#define GUIDE        "docs/repair/volumes.md"
 
 static struct explanation explain_dispute(const struct replicated_record *r)
 {
@@ -56,7 +56,22 @@ static void judge_volume_limits(struct judge *j, const struct replicated_record 
 		      "agent's log");
 }
 
-static void judge_copies(struct judge *j, const struct value *volume)
+/* "; it has no backup", or "" if the claim is not known. */
+static const char *mention_backup(const struct judge *j, const struct volume_index *index,
+				  const char *name)
+{
+	const struct value *claim =
+		value_get(&j->names, arena_printf(j->a, "persistentvolumeclaims %s", name));
+	struct volume_risk risk;
+
+	if (claim == NULL)
+		return "";
+	risk = volume_risk_assess(j->a, index, claim);
+	return arena_printf(j->a, "; %s", volume_risk_describe_backup(j->a, &risk));
+}
+
+static void judge_copies(struct judge *j, const struct volume_index *index,
+			 const struct value *volume)
 {
 	const struct value *phase = value_path(volume, "status.phase");
 	const char *claim = judge_text(j, volume, "status.claim");
@@ -67,7 +82,8 @@ static void judge_copies(struct judge *j, const struct value *volume)
 	judge_volume_limits(j, &r);
 	if (value_is(phase, "Unavailable")) {
 		f.level = FINDING_ERROR;
-		f.text = "no node with a current copy works";
+		f.text = arena_printf(j->a, "no node with a current copy works%s",
+				      mention_backup(j, index, claim));
 		f.advice = "start one of those nodes";
 		judge_blame(j, "claim", claim);
 	} else if (value_is(phase, "Degraded") && replicated_is_disputed(&r)) {
@@ -95,39 +111,9 @@ static void judge_copies(struct judge *j, const struct value *volume)
 
 /* ---- PersistentVolumes ---- */
 
-/* The one node to which a volume is bound; NULL if its affinity is anything else. */
-static const char *find_home(const struct judge *j, const struct value *volume)
-{
-	const struct value *terms =
-		value_path(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
-	const struct value *rule = value_at(value_get(value_at(terms, 0), "matchExpressions"), 0);
-	const struct value *field = value_at(value_get(value_at(terms, 0), "matchFields"), 0);
-
-	if (!value_is(value_get(rule, "key"), HOSTNAME_LABEL))
-		rule = field;
-	if (value_count(terms) != 1 || !value_is(value_get(rule, "operator"), "In") ||
-	    value_count(value_get(rule, "values")) != 1)
-		return NULL;
-	return value_cstr(j->a, value_at(value_get(rule, "values"), 0));
-}
-
-static bool is_node_gone(const struct judge *j, const char *name)
-{
-	if (!judge_is_missing(j, "nodes", "", name))
-		return false;
-	VALUE_FOR(node, judge_list(j, "nodes"))
-		if (value_is(metadata_label(node, HOSTNAME_LABEL), name))
-			return false;
-	return true;
-}
-
 static void judge_volume(struct judge *j, const struct value *volume)
 {
 	const struct value *phase = value_path(volume, "status.phase");
-	const char *home = find_home(j, volume);
-	const char *claim =
-		arena_printf(j->a, "%s/%s", judge_text(j, volume, "spec.claimRef.namespace"),
-			     judge_text(j, volume, "spec.claimRef.name"));
 
 	if (value_is(phase, "Failed") && judge_is_settled(j, volume))
 		JUDGE(j, VolumeFailed, WARNING, metadata_name(j->a, volume),
@@ -135,16 +121,62 @@ static void judge_volume(struct judge *j, const struct value *volume)
 		      judge_describe(j, "if nobody needs its data, remove that, and delete it",
 				     "pv", volume),
 		      judge_text(j, volume, "status.message"));
-	if (!value_is(phase, "Bound") || home == NULL || !is_node_gone(j, home))
+}
+
+/* ---- what would be lost ---- */
+
+static bool has_long_been_silent(const struct judge *j, const char *name)
+{
+	const struct value *node = judge_find(j, "nodes", "", name);
+
+	return judge_is_old(
+		j, node_unreachable(node) ?: condition_find(value_get(node, "status"), "Ready"),
+		"lastTransitionTime");
+}
+
+static void judge_outage(struct judge *j, const struct volume_risk *r, const char *outage)
+{
+	const char *name = health_name_object(j->a, r->claim);
+	const char *otherwise = r->has_backup_elsewhere
+					? "run 'tripod volumes restore --lost', which loses what "
+					  "was written since the backup"
+					: "the data is lost with that disk, and deleting the claim "
+					  "gives an empty volume";
+
+	if (r->copies[0].reach == REACH_GONE)
+		JUDGE(j, VolumeWithoutNode, WARNING, name, outage,
+		      judge_describe(
+			      j,
+			      arena_printf(
+				      j->a,
+				      "let that machine join under this name again; otherwise %s",
+				      otherwise),
+			      "pvc", r->claim));
+	else if (has_long_been_silent(j, r->machine))
+		JUDGE(j, VolumeOnLostNode, WARNING, name, outage,
+		      arena_printf(j->a,
+				   "start that machine; if it will not return, run 'tripod "
+				   "machines remove %s', and then %s",
+				   r->machine, otherwise));
+	else
 		return;
-	JUDGE(j, VolumeWithoutNode, WARNING, claim,
-	      arena_printf(j->a, "the claim's volume is on the node %s, which does not exist",
-			   home),
-	      judge_describe(j,
-			     "let that machine join under this name again; otherwise run 'tripod "
-			     "volumes restore', or delete the claim for an empty volume",
-			     "pv", volume));
-	judge_blame(j, "claim", claim);
+	judge_blame(j, "claim", name);
+}
+
+/* `overdue`: the claims that get another finding for their backups. */
+static void judge_risk(struct judge *j, const struct volume_risk *r, const struct value *overdue)
+{
+	const char *outage = volume_risk_describe_outage(j->a, r),
+		   *name = health_name_object(j->a, r->claim);
+
+	if (outage != NULL)
+		judge_outage(j, r, outage);
+	else if (r->is_neglected && !r->is_replicated && value_get(overdue, name) == NULL)
+		JUDGE(j, VolumeUnprotected, WARNING, name,
+		      arena_printf(j->a, "all data of the claim would be lost with the node %s: %s",
+				   r->machine, volume_risk_describe_backup(j->a, r)),
+		      "see 'tripod volumes'; annotate the claim or its class with "
+		      "tripod.io/backup=24h, or with 'off' if the data needs no backup");
 }
 
 /* ---- claims ---- */
@@ -505,12 +537,21 @@ static void judge_backup_check(struct judge *j, const struct value *check)
 
 void judge_volumes(struct judge *j)
 {
+	const struct volume_index index = health_index_volumes(j->a, j->facts);
+	struct value overdue = value_object();
+
+	VALUE_FOR(claim, value_get(j->facts, "overdueBackups"))
+		value_set_key(j->a, &overdue, value_bytes(claim), value_bool(true));
 	VALUE_FOR(volume, judge_list(j, "replicatedvolumes"))
-		judge_copies(j, volume);
+		judge_copies(j, &index, volume);
 	VALUE_FOR(volume, judge_list(j, "persistentvolumes"))
 		judge_volume(j, volume);
-	JUDGE_FOR(claim, j, "persistentvolumeclaims")
+	JUDGE_FOR(claim, j, "persistentvolumeclaims") {
+		const struct volume_risk risk = volume_risk_assess(j->a, &index, claim);
+
 		judge_claim(j, claim);
+		judge_risk(j, &risk, &overdue);
+	}
 	VALUE_FOR(check, value_get(j->facts, "backupChecks"))
 		judge_backup_check(j, check);
 	VALUE_FOR(claim, value_get(j->facts, "overdueBackups"))

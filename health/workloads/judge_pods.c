@@ -3,6 +3,7 @@
  * step: findings about pods, in the order of their lives: scheduled, started, ready, ended. That of a
  * pod whose node, claim or namespace is blamed is an effect.
  */
+#include "api/machinery/tripod/node_unreachable.h"
 #include "api/machinery/cause/causes.h"
 #include "base/cause/cause.h"
 #include "health/judge.h"
@@ -191,7 +192,10 @@ static void judge_unready(struct judge *j, const struct value *pod)
 	if (!value_is(value_get(ready, "status"), "False") ||
 	    !judge_is_old(j, ready, "lastTransitionTime"))
 		return;
-	if (value_is(value_get(ready, "reason"), "ReadinessGatesNotReady")) {
+	if (node_is_silent(judge_find(j, "nodes", "", judge_text(j, pod, "spec.nodeName")))) {
+		f = (struct finding){ CHECK_PodNotReady, .text = "is on a node that is down",
+				      .advice = "start that machine, or remove it" };
+	} else if (value_is(value_get(ready, "reason"), "ReadinessGatesNotReady")) {
 		why = (struct explanation){ "no controller has opened its readiness gate",
 					    "start that controller, or remove the gate" };
 		f.detail = judge_text(j, ready, "message");

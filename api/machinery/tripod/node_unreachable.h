@@ -27,4 +27,11 @@ static inline bool node_machine_is_lost(const struct value *node)
 	return value_is(value_get(node_unreachable(node), "reason"), NODE_MACHINE_LOST);
 }
 
+/* Nothing is heard of it, so its pods may not run any more. */
+static inline bool node_is_silent(const struct value *node)
+{
+	return node_unreachable(node) != NULL ||
+	       condition_is(value_get(node, "status"), "Ready", "Unknown");
+}
+
 #endif

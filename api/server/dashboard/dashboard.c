@@ -176,12 +176,15 @@ static void serve_traffic(struct api_server *s, struct http_exchange *x,
 	send_json(x, &out);
 }
 
+/* [fields: unchecked] */
 static void serve_volumes(struct api_server *s, struct http_exchange *x)
 {
-	const struct value report =
-		volume_report_make(s->config.store, &x->arena, loop_wall_ms(x->loop) / 1000);
+	const int64_t now_s = loop_wall_ms(x->loop) / 1000;
+	struct value report = volume_report_make(s->config.store, &x->arena, now_s);
 	scoped_buf out = { 0 };
 
+	value_set(&x->arena, &report, "losses",
+		  volume_report_losses(s->config.store, &x->arena, now_s));
 	json_write(&out, &report);
 	send_json(x, &out);
 }

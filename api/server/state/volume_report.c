@@ -9,11 +9,13 @@
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/volumes/volume_risk.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/verbs/prefix_state.h"
 #include "base/metrics.h"
 
 #define CHECK_FAILURES_MIN 3 /* Fewer may be the reboot of a node. */
+#define LOSSES_MAX         5
 
 struct report {
 	struct store *store;
@@ -21,6 +23,7 @@ struct report {
 	int64_t now_s;
 	struct value classes; /* By name: those with annotations for backups. */
 	struct value backups, replacements, checks;
+	struct value objects; /* Of list_objects. */
 };
 
 /* Decodes only the objects that contain `text`. The object and its arena last for one call. */
@@ -74,12 +77,9 @@ static void add_claim(struct report *r, struct arena *a, const struct value *cla
 		a, claim, value_get_key(&r->classes, volume_class_name(claim)));
 	const char *problem = value_get_cstr(a, &status, "problem");
 	const int64_t created_s = read_time(claim, "metadata.creationTimestamp");
-	int64_t last_s = read_time(&status, "last.time");
+	const int64_t last_s = volume_risk_last_backup_s(claim, &status);
 	struct value row = value_object();
 
-	/* The status was copied with the manifest of another claim. */
-	if (last_s < created_s || value_is(value_path(claim, "status.phase"), "Pending"))
-		last_s = 0;
 	if (value_empty(value_path(claim, "spec.volumeName")) ||
 	    (schedule == NULL && last_s == 0 && problem[0] == '\0' &&
 	     !volume_claim_is_unverified(claim)))
@@ -127,6 +127,51 @@ struct value volume_report_make(struct store *store, struct arena *a, int64_t no
 	visit_objects(&r, KEYS_VALIDATING_POLICIES, VOLUME_REPLACEMENT_NOTE, add_replacement);
 	value_set(a, &made, "backups", r.backups);
 	value_set(a, &made, "replacements", r.replacements);
+	return made;
+}
+
+static void add_object(struct report *r, struct arena *a, const struct value *object)
+{
+	static const char *const parts[] = { "name", "namespace", "creationTimestamp", "labels",
+					     "annotations" };
+	struct value kept = value_object();
+
+	for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
+		value_take(a, value_need_object(a, &kept, "metadata"),
+			   value_get(object, "metadata"), parts[i]);
+	value_take(a, &kept, object, "spec");
+	value_take(a, &kept, object, "status");
+	value_append(r->a, &r->objects, value_copy_deep(r->a, &kept));
+}
+
+static const struct value *list_objects(struct report *r, const char *prefix)
+{
+	r->objects = value_list();
+	visit_objects(r, prefix, "", add_object);
+	return arena_dup(r->a, &r->objects, sizeof(r->objects));
+}
+
+struct value volume_report_losses(struct store *store, struct arena *a, int64_t now_s)
+{
+	scoped_arena scratch = { 0 };
+	struct report r = { store, &scratch };
+	const struct value *claims = list_objects(&r, KEYS_CLAIMS);
+	struct value rows, worst = value_list(), made = value_object();
+	struct volume_lists lists = { 0 };
+	struct volume_index index;
+
+	if (claims->len > 0) {
+		lists.volumes = list_objects(&r, KEYS_VOLUMES);
+		lists.records = list_objects(&r, KEYS_REPLICATED_VOLUMES);
+		lists.classes = list_objects(&r, KEYS_STORAGE_CLASSES);
+		lists.nodes = list_objects(&r, KEYS_NODES);
+	}
+	index = volume_index_make(&scratch, lists, now_s);
+	rows = volume_risk_list(&scratch, &index, claims);
+	for (size_t i = 0; i < rows.len && i < LOSSES_MAX; i++)
+		value_append(a, &worst, value_copy_deep(a, value_at(&rows, i)));
+	value_set(a, &made, "count", value_int((int64_t)rows.len));
+	value_set(a, &made, "worst", worst);
 	return made;
 }
 

@@ -167,12 +167,6 @@ TEST(health, explains_pods)
 			"blockedjobs: [{involvedObject: {uid: x}, lastTimestamp: " event_time "}]"
 #define BUDGET(name, app)                                                                          \
 	"{metadata: {namespace: s, name: " name "}, spec: {selector: {matchLabels: {" app "}}}},"
-#define VOLUME_ON(node)                                                                            \
-	A_NODE "persistentvolumes: [{status: {phase: Bound}, spec: {claimRef: {namespace: s, "     \
-	       "name: v}, nodeAffinity: {required: "                                               \
-	       "{nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: " \
-	       "In, values: [" node "]}]}]}}}}], " POD(                                            \
-		       "volumes: [{persistentVolumeClaim: {claimName: v}}]", "phase: Pending")
 #define CLAIM(spec)                                                                                \
 	"storageclasses: [], persistentvolumeclaims: [{" META(OLD) "spec: {" spec                  \
 								   "}, status: {phase: Pending}}]"
@@ -241,8 +235,6 @@ static const struct health_case workloads[] = {
 	  "warning workload s/a, s/b" },
 	{ OBJECTS(POD("", "") ", poddisruptionbudgets: [" BUDGET("a", "") BUDGET("b", "k: v") "]"),
 	  "" },
-	{ OBJECTS(VOLUME_ON("gone")), "warning volume s/v; effect pod s/x", "node gone" },
-	{ OBJECTS(VOLUME_ON("a")), "warning pod s/x" },
 	{ OBJECTS(CLAIM("volumeName: v")), "warning volume s/x", "v does not exist" },
 	{ OBJECTS("storageclasses: [], persistentvolumeclaims: [{metadata: {namespace: s, name: x, "
 		  "uid: u, creationTimestamp: " OLD
