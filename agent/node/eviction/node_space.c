@@ -51,8 +51,10 @@ static void add_use(struct space_account *s, const struct node_space_facts *fact
 	s->is_erasing |= storage->is_erasing;
 	for (size_t i = 0; i < storage->kept_count; i++)
 		s->kept += storage->kept[i].amounts[s->unit];
-	if (s->unit == SPACE_BYTES)
+	if (s->unit == SPACE_BYTES) {
 		s->wanted += storage->wanted_bytes;
+		s->available -= min(s->available, storage->promised_bytes);
+	}
 }
 
 void node_space_measure(struct node_space *n, const struct node_space_facts *facts)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: what `tripod check`, `tripod reset` and the agent need to know of the machine. */
+#include <ctype.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/storage/disk/remove.h"
@@ -27,6 +29,30 @@ const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char 
 	return kubelet_dir[0] == '\0' ? "kubeletDir is empty" : NULL;
 }
 
+/* VOLUME.NUMBER, also as a draft. */
+static bool is_name_of_copy(const char *name)
+{
+	const char *dot = strrchr(name, '.');
+
+	return dot != NULL && (isdigit((unsigned char)dot[1]) || strcmp(dot, STORAGE_DRAFT) == 0);
+}
+
+uint64_t replicated_unallocated_bytes(const char *directory)
+{
+	scoped_dir *dir = opendir(directory);
+	uint64_t sum = 0;
+	struct stat st;
+
+	DIR_FOR(d, dir)
+		if (is_name_of_copy(d->d_name) && fstatat(dirfd(dir), d->d_name, &st, 0) == 0 &&
+		    S_ISREG(st.st_mode))
+			sum += (uint64_t)max(
+				min((int64_t)st.st_size, LAYOUT_DATA_AT + REPLICATED_BYTES_MAX) -
+					(int64_t)st.st_blocks * S_BLKSIZE,
+				0);
+	return sum;
+}
+
 int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_bytes)
 {
 	struct disk_space disk = { 0 };
@@ -35,7 +61,8 @@ int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_byt
 	(void)disk_space_read(directory, &disk);
 	account = space_account_of(&disk, SPACE_BYTES);
 	account.threshold = threshold_bytes;
-	return (int64_t)account.available - (int64_t)space_find_levels(&account).copies;
+	return (int64_t)account.available - (int64_t)replicated_unallocated_bytes(directory) -
+	       (int64_t)space_find_levels(&account).copies;
 }
 
 /* As after a power cut: the other copies may be out of reach, and no agent would notice a wait. */

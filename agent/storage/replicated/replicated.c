@@ -208,6 +208,8 @@ void replicated_describe_storage(struct replicated *r, struct arena *a, struct s
 
 	*ret = (struct space_storage){ find_directory(r),
 				       .is_erasing = r->measure.state == PROCESS_RUNNING };
+	if (ret->path != NULL)
+		ret->promised_bytes = replicated_unallocated_bytes(r->storage);
 	MAP_FOR(const struct replicated_volume, v, &r->volumes) {
 		const struct volume_copy *c = replicated_copy_on(&v->record, r->config.keys->name);
 

@@ -61,6 +61,8 @@ const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char 
 /* What copies may take of a directory's file system. They leave enough that no pod is evicted.
  * Negative: so much must be freed before they get anything. */
 int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_bytes);
+/* What the copies there may still take of the free space. On ZFS, fallocate makes a sparse file. */
+uint64_t replicated_unallocated_bytes(const char *directory);
 /* Removes the devices, exports and rules of a node whose pods were killed. The copies stay. */
 struct err *replicated_remove_devices(const char *node) MUST_CHECK;
 /* A job process, which reads its request from standard input, and exits. */

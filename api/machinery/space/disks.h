@@ -41,7 +41,8 @@ struct space_storage {
 	struct disk_space disk;
 	struct space_volume *kept; /* Without those that cannot be erased. */
 	size_t kept_count;
-	uint64_t wanted_bytes; /* As in the account. */
+	uint64_t wanted_bytes;   /* As in the account. */
+	uint64_t promised_bytes; /* Free for the file system, but a part of these volumes. */
 	bool is_erasing, lacks_ports;
 };
 

@@ -116,6 +116,28 @@ TEST(replicated_space, is_negative_below_what_copies_leave)
 	CHECK(umount(test_dir()) == 0);
 }
 
+/* As all copies are on ZFS. */
+TEST(replicated_space, lacks_what_sparse_copies_may_still_take)
+{
+	static const char *const names[] = { "pvc-1.7", "pvc-2.1.new", "disk.img" };
+	scoped_arena a = { 0 };
+
+	test_need_root();
+	CHECK(unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	CHECK(mount("none", test_dir(), "tmpfs", 0, "size=100g") == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		scoped_fd fd = open(arena_printf(&a, "%s/%s", test_dir(), names[i]),
+				    O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+		CHECK_INT(ftruncate(fd, 30 * GIB), 0);
+		if (i == 0) /* Writes take what the copy had already. */
+			CHECK_INT(fallocate(fd, 0, 0, 4 << 20), 0);
+	}
+	CHECK_INT(replicated_unallocated_bytes(test_dir()), 60 * GIB - (4 << 20));
+	CHECK_INT(replicated_directory_bytes(test_dir(), 15 * GIB), 20 * GIB);
+	CHECK(umount(test_dir()) == 0);
+}
+
 TEST(replicated_snapshot, takes_a_quarter_of_what_the_emptier_disk_can_spare)
 {
 	static const struct {

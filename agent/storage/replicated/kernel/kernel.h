@@ -88,6 +88,8 @@ struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *
 struct err *device_measure(const char *path, dev_t *ret_number, int64_t *ret_bytes) MUST_CHECK;
 
 /* ---- storage.c ---- */
+
+#define STORAGE_DRAFT ".new" /* Ends the name of a copy that is not complete. */
 enum storage_kind { STORAGE_NONE, STORAGE_DIRECTORY, STORAGE_DISK, STORAGE_GROUP };
 enum storage_kind storage_kind_of(const char *storage); /* Pure. */
 struct err *storage_measure_group(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;

@@ -3,7 +3,8 @@
  * io: the space of a copy, as a file or as a logical volume of LVM.
  *
  * All space is allocated and reads as zeros before the label counts it, so a full disk fails here and
- * never in a write. A copy gets its name last, so that an interrupted creation begins again.
+ * never in a write. Where fallocate reserves nothing, as on ZFS, the node's account does that.
+ * A copy gets its name last, so that an interrupted creation begins again.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +26,6 @@
 #include "base/os/system_clock.h"
 
 #define GROUP_OF_DISK "tripod"
-#define DRAFT         ".new"
 #define ZEROS_BYTES   (INT64_C(1) << 20)
 #define ZEROS_MS      5000
 /* LVM must not read what pods write, nor wait for a gate. */
@@ -236,7 +236,7 @@ static struct err *set_all_bits(const struct kernel_volume *k, const char *path,
 
 static struct err *create_copy(const struct kernel_volume *k)
 {
-	const char *draft = path_of(k, DRAFT);
+	const char *draft = path_of(k, STORAGE_DRAFT);
 
 	if (k->request->makes_directory) {
 		TRY(dir_make(k->request->storage, 0700));
@@ -325,7 +325,7 @@ struct err *storage_delete(const struct kernel_volume *k)
 {
 	if (storage_kind_of(k->request->storage) == STORAGE_NONE)
 		return NULL;
-	TRY(remove_copy(k, path_of(k, DRAFT)));
+	TRY(remove_copy(k, path_of(k, STORAGE_DRAFT)));
 	return remove_copy(k, path_of(k, ""));
 }
 

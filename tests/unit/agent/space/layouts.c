@@ -286,3 +286,21 @@ TEST(space_layouts, the_cheapest_goes_first_and_only_what_helps)
 	}
 	CHECK(purges > LAYOUTS / 10 && evictions > LAYOUTS / 10);
 }
+
+TEST(space, what_sparse_copies_may_take_is_not_free_for_other_uses)
+{
+	const struct config_agent keys = { .eviction = eviction_defaults };
+	struct node_space_facts facts = { .keys = &keys };
+	struct node_space space = { 0 };
+
+	for (size_t use = 0; use < SPACE_USES; use++)
+		facts.of[use] = (struct space_storage){ .device = 1, .disk = { 1000, 700 } };
+	facts.of[SPACE_FOR_COPIES].promised_bytes = 600;
+	node_space_measure(&space, &facts);
+	CHECK_INT(space_disk_of(&space.disks, SPACE_FOR_IMAGES)->accounts[SPACE_BYTES].available,
+		  100);
+	facts.of[SPACE_FOR_COPIES].promised_bytes = 800;
+	node_space_measure(&space, &facts);
+	CHECK_INT(space_disk_of(&space.disks, SPACE_FOR_IMAGES)->accounts[SPACE_BYTES].available,
+		  0);
+}
