@@ -137,27 +137,26 @@ static bool has_long_been_silent(const struct judge *j, const char *name)
 static void judge_outage(struct judge *j, const struct volume_risk *r, const char *outage)
 {
 	const char *name = health_name_object(j->a, r->claim);
-	const char *otherwise = r->has_backup_elsewhere
-					? "run 'tripod volumes restore --lost', which loses what "
-					  "was written since the backup"
-					: "the data is lost with that disk, and deleting the claim "
-					  "gives an empty volume";
+	const char *next =
+		r->has_backup_elsewhere
+			? "'tripod volumes restore --lost' then loses what was written since the "
+			  "backup"
+			: "the data is then lost, and deleting the claim gives an empty volume";
 
 	if (r->copies[0].reach == REACH_GONE)
 		JUDGE(j, VolumeWithoutNode, WARNING, name, outage,
-		      judge_describe(
-			      j,
-			      arena_printf(
-				      j->a,
-				      "let that machine join under this name again; otherwise %s",
-				      otherwise),
-			      "pvc", r->claim));
+		      judge_describe(j,
+				     arena_printf(j->a,
+						  "let that machine join under this name again, or "
+						  "give it up: %s",
+						  next),
+				     "pvc", r->claim));
 	else if (has_long_been_silent(j, r->machine))
 		JUDGE(j, VolumeOnLostNode, WARNING, name, outage,
 		      arena_printf(j->a,
-				   "start that machine; if it will not return, run 'tripod "
-				   "machines remove %s', and then %s",
-				   r->machine, otherwise));
+				   "start that machine, or give it up with 'tripod machines remove "
+				   "%s --abandon-volumes': %s",
+				   r->machine, next));
 	else
 		return;
 	judge_blame(j, "claim", name);

@@ -45,6 +45,7 @@ def overview():
     check_soon("overview.warnings_lead_to_their_objects", lambda: find(".lines a[href$='/pods/shop/lacks-a-secret']") and find(".lines li", " in shop: "))
     check_soon("overview.explains_volumes", lambda: find(".figure", "0 of 1 healthy") and find("p", "has a current copy"))
     check_soon("overview.shows_backups_of_volumes", lambda: find("p", "default/orders Failing no backup yet") and find(".card", "Backups of volumes\n0 of 1"))
+    check_soon("overview.says_what_would_be_lost", lambda: find("p", "shop/archive with a machine agent-1: everything") and find("p", "backup: none"))
     check_soon("overview.shows_moves", lambda: find("p", "default/orders filling") and find("p", "tripod volumes move orders"))
     check_soon("overview.counts_repeated_elections", lambda: any(int(t.split()[0]) > 3000 for t in texts(".figure") if "in the last" in t))
 

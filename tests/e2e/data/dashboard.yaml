@@ -95,6 +95,20 @@ count: 3000
 ---
 apiVersion: v1
 kind: PersistentVolume
+metadata: {name: archive}
+spec:
+  capacity: {storage: 1Mi}
+  accessModes: [ReadWriteOnce]
+  local: {path: /nonexistent}
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [agent-1]}]}]}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: archive, namespace: shop}
+spec: {accessModes: [ReadWriteOnce], storageClassName: "", volumeName: archive, resources: {requests: {storage: 1Mi}}}
+---
+apiVersion: v1
+kind: PersistentVolume
 metadata: {name: without-copies}
 spec: {capacity: {storage: 16Mi}, accessModes: [ReadWriteOnce], csi: {driver: replicated.tripod.io, volumeHandle: without-copies}}
 ---

@@ -19,6 +19,7 @@
 
 static const char *const names[MACHINES] = { "a", "b", "c", "d" };
 static const char *const addresses[MACHINES] = { "10.0.0.0", "10.0.0.1", "10.0.0.2", "10.0.0.3" };
+static const char *const zones[MACHINES] = { "x", "x", "x", "y" };
 
 struct version {
 	struct replicated_record record;
@@ -42,7 +43,7 @@ struct simulation {
 	struct agent agents[MACHINES];
 	int user; /* The machine of the pod; -1 = none. */
 	const char *replaced;
-	bool has_faults, has_lied;
+	bool has_faults, has_lied, has_zones;
 	const char *overwritten;
 	int liar; /* The only machine whose disk returns wrong data. */
 	uint64_t now_ms;
@@ -219,7 +220,8 @@ static void run_controller(struct simulation *s)
 
 		if (happens(s, 200))
 			a->is_lost = a->is_stopped || a->is_isolated;
-		nodes[i] = (struct replicated_node){ names[i], "", a->is_lost, a->is_evacuating,
+		nodes[i] = (struct replicated_node){ names[i], s->has_zones ? zones[i] : "",
+						     a->is_lost, a->is_evacuating,
 						     a->is_full ? 0 : REPLICATED_BYTES_MAX };
 	}
 	if (s->user >= 0 && s->agents[s->user].is_lost)
@@ -464,6 +466,7 @@ static void begin_simulation(struct simulation *s, struct arena *a, uint64_t see
 	*s = (struct simulation){
 		.model.flaw = flaw, .store.revision = 1, .replaced = "", .now_ms = 1000
 	};
+	s->has_zones = seed % 4 == 0;
 	rng_seed(&s->model.rng, seed);
 	s->liar = pick(s, MACHINES);
 	*r = replicated_read(a, NULL);
