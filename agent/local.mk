@@ -1,5 +1,6 @@
 # agent: the node agent. Each directory is a library.
 include agent/storage/disk/local.mk
+include agent/storage/backups/local.mk
 include agent/storage/san/local.mk
 include agent/runtime/selinux/local.mk
 include agent/runtime/cri/local.mk
@@ -39,6 +40,6 @@ $(agent_libmain_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 # Libraries to link.
 AGENT_LIBS = agent/libagent.a agent/node/hollow/libhollow.a agent/node/libnode.a agent/node/preflight/libpreflight.a agent/node/session/libsession.a \
-	agent/node/usage/libusage.a agent/server/libserver.a agent/network/ingress/libingress.a agent/network/bgp/libbgp.a agent/node/eviction/libeviction.a agent/storage/replicated/libreplicated.a agent/node/fencing/libfencing.a agent/node/shutdown/libshutdown.a agent/pod/static/libstatic.a agent/pod/devices/libdevices.a agent/runtime/cri/libcri.a agent/pod/libpod.a agent/runtime/image/libimage.a agent/storage/volume/libvolume.a agent/storage/csi/libcsi.a agent/network/libnetwork.a \
+	agent/node/usage/libusage.a agent/server/libserver.a agent/storage/backups/libbackups.a agent/network/ingress/libingress.a agent/network/bgp/libbgp.a agent/node/eviction/libeviction.a agent/storage/replicated/libreplicated.a agent/node/fencing/libfencing.a agent/node/shutdown/libshutdown.a agent/pod/static/libstatic.a agent/pod/devices/libdevices.a agent/runtime/cri/libcri.a agent/pod/libpod.a agent/runtime/image/libimage.a agent/storage/volume/libvolume.a agent/storage/csi/libcsi.a agent/network/libnetwork.a \
 	agent/runtime/libruntime.a agent/storage/san/libsan.a agent/runtime/selinux/libselinux.a agent/storage/disk/libdisk.a
 AGENT_LDADD = $(NETWORK_LIBS)

@@ -126,6 +126,16 @@ static bool is_low(const struct space_disk *d)
 	return false;
 }
 
+/* Other nodes cannot connect to one that is behind NAT. */
+static int64_t measure_room_for_backups(const struct machine *m)
+{
+	const struct space_account *s =
+		&space_disk_of(&m->space.disks, SPACE_FOR_NODE)->accounts[SPACE_BYTES];
+	const uint64_t level = space_find_levels(s).copies;
+
+	return m->config.keys->tunnel ? 0 : (int64_t)(s->available - min(s->available, level));
+}
+
 static void report_storage(struct machine *m, struct node_state *ret)
 {
 	const struct node_space_facts facts = measure_space(m, &m->state);
@@ -145,6 +155,7 @@ static void report_storage(struct machine *m, struct node_state *ret)
 		ret->kept_bytes =
 			min((int64_t)copies->accounts[SPACE_BYTES].kept, ret->copies.free_bytes);
 	}
+	ret->backups = (struct node_storage){ true, measure_room_for_backups(m) };
 	ret->local_paths.request =
 		node_space_request(&m->space, &m->state, &facts, SPACE_FOR_CLAIMS);
 	ret->copies.request = node_space_request(&m->space, &m->state, &facts, SPACE_FOR_COPIES);

@@ -218,9 +218,14 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/backup/backup_group.c \
 	ctrl/volume/backup/backup_list.c \
 	ctrl/volume/backup/backup_outcome.c \
+	ctrl/volume/backup/backup_place.c \
+	ctrl/volume/backup/backup_prune.c \
 	ctrl/volume/backup/backup_repository.c \
 	ctrl/volume/backup/backup_take.c \
+	ctrl/volume/backup/backup_task.c \
 	ctrl/volume/backup/backups.h \
+	ctrl/volume/backup/choice.c \
+	ctrl/volume/backup/choice.h \
 	ctrl/volume/backup/retention.c \
 	ctrl/volume/backup/retention.h \
 	ctrl/volume/claim_usage.c \
@@ -309,6 +314,8 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/kept_volumes.c \
 	tests/unit/ctrl/local_path.c \
 	tests/unit/ctrl/volume_backups.c \
+	tests/unit/ctrl/volume_backups.h \
+	tests/unit/ctrl/volume_backups_on_nodes.c \
 	tests/unit/ctrl/fencing.c \
 	tests/unit/ctrl/gateway.c \
 	tests/unit/ctrl/gateway_guards.c \

@@ -75,12 +75,12 @@ struct node_state {
 	const struct value *volumes_in_use; /* status.volumesInUse; NULL = none. */
 	const struct value *devices; /* More of status.capacity and allocatable; may be NULL. */
 	const struct runtime_features *runtime; /* NULL: one handler with all features. */
-	/* Space for new volumes of the class local-path, and for copies of replicated volumes. */
+	/* Space for new volumes of the class local-path, for copies of replicated volumes, and for backups. */
 	struct node_storage {
 		bool is_offered;
 		int64_t free_bytes;
 		const char *request; /* To purge its kept volumes; NULL = none. */
-	} local_paths, copies;
+	} local_paths, copies, backups;
 	int64_t kept_bytes;    /* A part of copies.free_bytes. */
 	const char *low_space; /* KEPT_LOW_SPACE_NOTE; NULL = none. */
 };

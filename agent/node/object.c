@@ -21,6 +21,7 @@
 #include "api/machinery/tripod/agent_crashes.h"
 #include "api/machinery/tripod/cloud_names.h"
 #include "api/machinery/tripod/fencing.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "api/machinery/tripod/kept_volume.h"
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/agent_node.h"
@@ -484,6 +485,7 @@ static struct value build_notes(struct arena *a, const struct value *notes,
 
 	note_free_bytes(a, notes, LOCAL_PATH_FREE_NOTE, &state->local_paths, &changed);
 	note_free_bytes(a, notes, REPLICATED_FREE_NOTE, &state->copies, &changed);
+	note_free_bytes(a, notes, BACKUP_STORE_FREE_NOTE, &state->backups, &changed);
 	note_free_bytes(a, notes, KEPT_BYTES_NOTE,
 			&(struct node_storage){ state->kept_bytes > 0, state->kept_bytes },
 			&changed);

@@ -6,6 +6,7 @@ agent_server_libserver_a_SOURCES = \
 	agent/server/recheck.h \
 	agent/server/backup_queue.c \
 	agent/server/backup_queue.h \
+	agent/server/backup_store.c \
 	agent/server/channels.c \
 	agent/server/channels.h \
 	agent/server/diagnosis.c \

@@ -7,8 +7,9 @@
  * Requests without a route are authorized too before they are refused, as in kubelet, so that
  * clients without permissions learn nothing about the routes.
  *
- * A body is read only from a master, for a route that takes one. Whatever outlives its exchange (a
- * followed log, upgraded connections) is a server_stream and is aborted when the server closes.
+ * Stored backups have rights of their own (backup_store.c). Any other body is read only from a master,
+ * for a route that takes one. Whatever outlives its exchange (a followed log, upgraded connections) is a
+ * server_stream and is aborted when the server closes.
  */
 #include "agent/server/kubelet_config.h"
 #include "agent/server/server_impl.h"
@@ -52,6 +53,7 @@ static void check_closed(struct agent_server *s)
 	if (s->http != NULL || !list_empty(&s->streams))
 		return;
 	server_volume_tasks_deinit(s);
+	server_backup_store_deinit(s);
 	summaries_free(s->summaries);
 	free(s);
 	closing_end(closing);
@@ -211,6 +213,7 @@ static const struct {
 	{ "POST", DIAGNOSIS_PATH, 1, "proxy", true, server_diagnosis, .takes_body = true },
 	{ "POST", "localVolumes", 2, "proxy", true, server_local_volume },
 	{ "POST", VOLUME_TASK_PATH, 1, "proxy", true, server_volume_task, .takes_body = true },
+	{ "POST", BACKUP_GRANT_PATH, 1, "proxy", true, server_backup_grant, .takes_body = true },
 };
 
 /* The verb for a path without a route (pkg/kubelet/server/auth.go). */
@@ -347,6 +350,10 @@ static void on_request(void *data, struct http_exchange *x)
 
 	if (server_masters_answer(data, x))
 		return;
+	if (server_is_for_backup_store(data, x)) {
+		server_backup_store(data, x);
+		return;
+	}
 	*p = (struct pending){ .server = data, .x = x, .verb = "get", .subresource = "proxy" };
 	if (server_target_parse(&x->arena, x->path, &p->target))
 		find_route(p, x->method, &p->subresource, &p->verb);
@@ -372,6 +379,7 @@ struct err *agent_server_open(const struct agent_server_config *config, struct a
 		.listener = { .address = config->tunnel_socket, .tls = config->tls },
 		.no_listener = config->tunnel_socket.text[0] == '\0',
 		.on_request = on_request,
+		.is_streamed = server_is_for_backup_store,
 		.data = s,
 		.name = "agent",
 	};

@@ -17,7 +17,8 @@ struct agent_server {
 	struct summaries *summaries; /* summary.c */
 	struct list volume_tasks;    /* volume_task.c */
 	struct backup_queue backups;
-	struct probe_pod *probe_pod; /* NULL = none. */
+	struct backup_store *backup_store; /* NULL: no master has granted anything. */
+	struct probe_pod *probe_pod;       /* NULL = none. */
 	size_t diagnoses;
 	struct closing closing;
 };
@@ -92,6 +93,12 @@ void server_attach(struct agent_server *s, struct http_exchange *x, const struct
 /* local_volume.c: POST /localVolumes/create, grow or remove, with ?name= and ?bytes=. */
 void server_local_volume(struct agent_server *s, struct http_exchange *x,
 			 const struct server_target *t);
+/* backup_store.c: the requests of restic, and the grants of the masters for them. */
+bool server_is_for_backup_store(void *server, const struct http_exchange *x);
+void server_backup_store(struct agent_server *s, struct http_exchange *x);
+void server_backup_grant(struct agent_server *s, struct http_exchange *x,
+			 const struct server_target *t);
+void server_backup_store_deinit(struct agent_server *s);
 /* volume_task.c. Its init also thaws the pods that an earlier agent has left frozen. */
 void server_volume_task(struct agent_server *s, struct http_exchange *x,
 			const struct server_target *t);

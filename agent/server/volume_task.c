@@ -283,7 +283,7 @@ static int take_slot(struct agent_server *s, struct arena *a, const struct value
 {
 	const struct value *action = value_get(request, "action");
 	const bool is_background = value_is(action, "backup") || value_is(action, "check") ||
-				   value_is(action, "erase");
+				   value_is(action, "prune") || value_is(action, "erase");
 	uint32_t taken = 0;
 
 	LIST_FOR(link, &s->volume_tasks) {
@@ -340,6 +340,10 @@ static struct err *start_process(struct volume_task *t, struct arena *a,
 	value_set(a, &input, "users", found.users);
 	value_set(a, &input, "request", *request);
 	add_places(a, s->config.disks, &input);
+	value_set_nonempty(a, &input, "pki", s->config.keys->pki);
+	value_set_str(a, &input, "node", s->config.node_name);
+	value_set_str(a, &input, "backups",
+		      arena_printf(a, "%s/" BACKUP_STORE_PATH, s->config.dir));
 	value_set_str(a, &input, "dir",
 		      arena_printf(a, "%s/volume-tasks/%d", s->config.dir, t->slot));
 	TRY(fd_write(fd, BYTES_STR(arena_json_text(a, &input))));

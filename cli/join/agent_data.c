@@ -9,6 +9,7 @@
 #include "agent/node/preflight/preflight.h"
 #include "agent/storage/disk/mount.h"
 #include "agent/storage/disk/remove.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/loss.h"
 #include "api/machinery/tripod/replicated.h"
@@ -133,6 +134,12 @@ static struct err *remove_data(struct installation *m, const char *name, bool is
 		return err_new(ERR_CONFLICT, "cannot remove '%s': %s", path, use->message);
 	if (!loss.is_in_use && rmdir(path) == 0)
 		return NULL;
+	if (strcmp(name, BACKUP_STORE_PATH) == 0) {
+		progress("the backups of other machines are kept in %s; the cluster finds them if "
+			 "this machine joins it again under its name",
+			 path);
+		return NULL;
+	}
 	if (!has_volumes(m, name)) {
 		progress("%s is kept, since it may hold data", terminal_printable(&m->arena, path));
 		return NULL;

@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include "agent/node/session/masters_file.h"
+#include "agent/storage/backups/files.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "cli/host/options.h"
 #include "cli/join/drain.h"
 #include "cli/join/reset.h"
@@ -108,6 +110,19 @@ static struct err *warn_of_claims(struct leaving *l, const struct config_agent *
 	return NULL;
 }
 
+static void warn_of_backups(struct arena *a, const struct config_agent *c)
+{
+	struct stored_listing configs = { 0 };
+	const char *root = arena_printf(a, "%s/" BACKUP_STORE_PATH, c->dir);
+	scoped_err struct err *e = stored_files_list(a, root, BACKUP_STORE_VOLUMES, &configs);
+
+	if (e != NULL || configs.count > 0)
+		progress("warning: this machine stores backups of other machines' volumes; claims "
+			 "with a "
+			 "schedule are saved again elsewhere, and the earlier backups stay on this "
+			 "disk");
+}
+
 typedef struct err *master_step(struct leaving *l, const struct config_agent *c,
 				const char *address);
 
@@ -144,6 +159,7 @@ static struct err *remove_node(struct leaving *l, const struct config_agent *c)
 		e = try_masters(l, c, warn_of_claims);
 	while (request_is_unanswered(e) && wait_retry(&w, e));
 	TRY(e);
+	warn_of_backups(&l->machine.arena, c);
 	TRY(confirm_destruction(l->call, NULL));
 	progress("moving the pods of node %s to other nodes", c->name);
 	return try_masters(l, c, leave_by_master);

@@ -51,8 +51,8 @@ const char *backups_name_siblings(struct arena *a, const struct value *backup)
 struct err *backups_list(const struct claim_call *c, const char *ns, const char *claim,
 			 struct value *ret)
 {
-	static const char *const shared[] = { "namespace",  "claim",    "uid",
-					      "repository", "template", "damage" };
+	static const char *const shared[] = { "namespace", "claim",  "uid",  "repository",
+					      "template",  "damage", "store" };
 	struct value secrets, all = value_list();
 
 	TRY(object_list(c, SECRETS "?fieldSelector=type%3D" VOLUME_REPOSITORY_TYPE, &secrets));
@@ -163,8 +163,8 @@ struct err *run_volumes_backups(struct call *call)
 
 	TRY(claim_call_open(call, &masters, &c));
 	TRY(backups_list(&c, call_text(call, "namespace"), c.name, &backups));
-	LISTING_ROW(&l, "NAMESPACE", "CLAIM", "UID", "BACKUP", "TIME", "SIZE", "CONSISTENT",
-		    "WITH");
+	LISTING_ROW(&l, "NAMESPACE", "CLAIM", "UID", "BACKUP", "TIME", "SIZE", "CONSISTENT", "WITH",
+		    "NODE");
 	for (size_t i = 0; i < value_count(&backups); i++) {
 		struct value *b = value_at(&backups, i);
 
@@ -174,7 +174,8 @@ struct err *run_volumes_backups(struct call *call)
 			    value_get_cstr(a, b, "id"), value_get_cstr(a, b, "time"),
 			    format_size(a, b),
 			    value_true(value_get(b, "consistent")) ? "yes" : "no",
-			    value_empty(value_get(b, "with")) ? "-" : backups_name_siblings(a, b));
+			    value_empty(value_get(b, "with")) ? "-" : backups_name_siblings(a, b),
+			    value_get(b, "store") != NULL ? value_get_cstr(a, b, "store") : "-");
 	}
 	listing_print_as(&l, call_wants_json(call), backups);
 	return NULL;

@@ -76,7 +76,7 @@ static struct err *choose_backup(const struct claim_call *c, const struct value 
 
 static const char *describe_choice(const struct claim_call *c, const struct value *backup)
 {
-	return wants_latest(c) ? "latest backup in the bucket" : backups_describe(c->a, backup);
+	return wants_latest(c) ? "latest backup in the repository" : backups_describe(c->a, backup);
 }
 
 /* r->old is set. */

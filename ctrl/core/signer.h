@@ -20,12 +20,13 @@ struct signer_names {
 
 /* Where the backups of volumes go. Strings are in the arena. */
 struct backup_target {
-	const char *bucket;  /* With its credentials, encoded for a task of an agent. */
+	const char *bucket;  /* With its credentials, encoded for a task of an agent; "" = none. */
 	const char *refusal; /* Why nothing may be written there now; NULL = no reason. */
 	const char *epoch;   /* Changes with the lineage, the bucket and the recovery key. */
 	uint32_t lineage;
 	bool is_copy; /* The cluster was restored, and its original may still run. */
 	const char *new_name, *new_password; /* Random, for a new repository. */
+	bool uses_nodes;                     /* There is no bucket that restic can write to. */
 };
 
 struct signer {

@@ -32,11 +32,14 @@ static const char *format_hex(struct arena *a, const uint8_t *bytes, size_t len)
 	return text;
 }
 
-static const char *make_epoch(struct arena *a, const struct backup_settings *s, uint32_t lineage)
+static const char *make_epoch(struct arena *a, const struct backup_settings *s,
+			      const struct backup_target *t)
 {
+	const char *place = t->uses_nodes ? "nodes"
+					  : arena_printf(a, "%s %s %s", s->s3->endpoint,
+							 s->s3->name, s->s3->prefix);
 	const char *text =
-		arena_printf(a, "%08x %s %s %s %s", lineage, s->s3->endpoint, s->s3->name,
-			     s->s3->prefix, recovery_key_format(a, &s->key));
+		arena_printf(a, "%08x %s %s", t->lineage, place, recovery_key_format(a, &s->key));
 	const struct digest digest = digest_of_bytes(BYTES_STR(text));
 
 	return format_hex(a, digest.sha256, EPOCH_BYTES);
@@ -51,33 +54,33 @@ static const char *encode_bucket(struct arena *a, const Tripod__Backup__Bucket *
 	return arena_text(a, buf_bytes(&text));
 }
 
+/* restic cannot use an endpoint with a path. */
+static bool is_readable(const Tripod__Backup__Bucket *b)
+{
+	const char *host = b != NULL ? strstr(b->endpoint, "//") : NULL;
+
+	return host != NULL && strchr(host + 2, '/') == NULL;
+}
+
 struct err *backup_target_unseal(struct arena *a, struct store *store, const char *pki,
 				 const struct value *secret, struct backup_target *ret)
 {
 	uint8_t random[NAME_BYTES + PASSWORD_BYTES];
 	struct backup_settings s;
 	struct store_status st;
-	const char *host;
 
 	TRY(backup_settings_unseal(a, pki, secret, &s));
-	if (s.s3 == NULL)
-		return err_new(ERR_NOT_FOUND,
-			       "the cluster has no bucket: see 'tripod backup configure'");
-	host = strstr(s.s3->endpoint, "//");
-	if (host == NULL || strchr(host + 2, '/') != NULL)
-		return err_new(ERR_INVALID, "restic cannot use an S3 endpoint with a path");
 	store_status_get(store, &st);
 	rand_secure(random, sizeof(random));
-	*ret = (struct backup_target){ .bucket = encode_bucket(a, s.s3),
+	*ret = (struct backup_target){ .bucket = is_readable(s.s3) ? encode_bucket(a, s.s3) : "",
 				       .lineage = backup_lineage_read(store, st.cluster_id),
 				       .new_name = format_hex(a, random, NAME_BYTES),
 				       .new_password =
 					       format_hex(a, random + NAME_BYTES, PASSWORD_BYTES) };
 	ret->is_copy = backup_lineage_is_copy(ret->lineage);
-	ret->epoch = make_epoch(a, &s, ret->lineage);
 	/* A lifecycle rule would expire old objects that new backups still need. */
-	if (s.s3->no_delete)
-		ret->refusal = "restic cannot use a bucket with '--s3-no-delete'";
+	ret->uses_nodes = !is_readable(s.s3) || s.s3->no_delete;
+	ret->epoch = make_epoch(a, &s, ret);
 	if (s.off)
 		ret->refusal = "backups are off: run 'tripod backup configure --on'";
 	return NULL;

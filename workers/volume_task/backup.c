@@ -8,6 +8,7 @@
  * repository is unusable, fails alone: that can last, and must not cost the others all their backups.
  */
 #include "api/machinery/tripod/volume_tasks.h"
+#include "base/os/program.h"
 #include "workers/volume_task/source.h"
 
 /* It may stand in for a lost one, whose backups must not be displaced. */
@@ -47,9 +48,10 @@ static struct err *open_source(struct backup *b, const char *path, const struct 
 	TRY(task_volume_open(t->a, path, arena_printf(t->a, "%s/%zu", t->dir, b->count), false,
 			     &s->volume));
 	TRY(task_volume_check_empty(&s->volume, &is_empty));
-	if (is_empty && request == t->request)
-		return err_new(ERR_CONFLICT, EMPTY_MESSAGE);
 	if (is_empty) {
+		value_set(t->a, answer, "skipped", value_bool(true));
+		if (request == t->request)
+			return err_new(ERR_CONFLICT, EMPTY_MESSAGE);
 		drop_sibling(b, s, EMPTY_MESSAGE);
 		return NULL;
 	}
@@ -74,27 +76,47 @@ static struct err *open_sources(struct backup *b, const struct value *paths)
 	return task_release_other_volumes(t);
 }
 
+/* No repair is possible without deletions, so the controller begins a new repository. Takes `e`. */
+static struct err *report_damage(struct task_source *s, struct err *e)
+{
+	if (e != NULL && e->code == ERR_CORRUPT && restic_is_append_only(&s->restic))
+		value_set_str(s->a, s->answer, "damage", arena_strdup(s->a, e->message));
+	return e;
+}
+
+static struct err *open_repository(struct task *t, struct task_source *s, bool *ret_exists)
+{
+	struct err *e = restic_init(&s->restic, t, s->request)
+				?: restic_find_repository(&s->restic, ret_exists);
+
+	if (e != NULL && e->code == ERR_UNAVAILABLE)
+		value_set(t->a, s->answer, "unreachable", value_bool(true));
+	return e;
+}
+
 /* Damage in the structure may come from a wrong pack, which only a check of all data names. */
 static struct err *prepare_repository(struct task *t, struct task_source *s)
 {
 	const bool is_suspect = value_true(value_get(s->request, "suspect"));
 	struct restic *r = &s->restic;
-	bool exists;
+	bool exists = false;
+	struct err *e;
 
-	TRY(restic_init(r, t, s->request));
-	TRY(restic_find_repository(r, &exists));
+	TRY(open_repository(t, s, &exists));
 	if (!exists)
-		return restic_create_repository(r);
+		return report_damage(s, restic_create_repository(r));
 	TRY(restic_list_snapshots(r));
 	if (!is_suspect)
 		TRY(restic_check(r, NULL, 0, &s->damage));
-	if (is_suspect ||
-	    (s->damage.message != NULL && value_empty(value_get(s->request, "damage"))))
+	if (is_suspect || (s->damage.message != NULL && !restic_is_append_only(r) &&
+			   value_empty(value_get(s->request, "damage"))))
 		TRY(restic_check(r, "1/1", 0, &s->damage));
 	if (s->damage.message == NULL)
 		return NULL;
-	source_warn(s,
-		    err_new(ERR_CORRUPT, "earlier backups may be damaged: %s", s->damage.message));
+	e = err_new(ERR_CORRUPT, "earlier backups may be damaged: %s", s->damage.message);
+	if (restic_is_append_only(r))
+		return report_damage(s, e);
+	source_warn(s, e);
 	return err_wrap(restic_repair(r, &s->damage),
 			"the repository fails its check, and cannot be repaired");
 }
@@ -114,25 +136,6 @@ static struct err *prepare_repositories(struct backup *b)
 	return NULL;
 }
 
-/* Only among those from before this task, which may have been replaced by one on another node. */
-static struct err *forget_unlisted(struct restic *r)
-{
-	struct value ids = value_list();
-	struct err *e;
-
-	for (size_t i = 0; i < value_member_count(&r->snapshots); i++) {
-		const struct bytes id = member_key(value_member_at(&r->snapshots, i));
-
-		if (!value_list_has(value_get(r->request, "keep"), id))
-			value_append(r->a, &ids, value_text(id));
-	}
-	e = restic_forget(r, &ids);
-	if (e == NULL || e->code != ERR_CONFLICT)
-		return err_wrap(e, "old backups were not deleted");
-	err_free(e); /* A backup after the end of the lock deletes them. */
-	return NULL;
-}
-
 /* The new backup may have uploaded all that the earlier ones lacked. */
 static struct err *check_again(struct task_source *s)
 {
@@ -146,7 +149,7 @@ static struct err *check_again(struct task_source *s)
 static void finish_source(struct task_source *s)
 {
 	source_warn(s, restic_check_missing(&s->restic));
-	source_warn(s, forget_unlisted(&s->restic));
+	source_warn(s, restic_forget_unlisted(&s->restic));
 	if (s->damage.message != NULL)
 		source_warn(s, check_again(s));
 	value_set_str(s->a, s->answer, "state", "done");
@@ -160,8 +163,13 @@ static void finish_source(struct task_source *s)
 static struct err *run_backup(struct backup *b, const struct value *paths)
 {
 	struct task *t = b->task;
+	scoped_free char *restic = program_find("restic");
 	struct value answers = value_list();
 
+	if (restic == NULL) {
+		value_set(t->a, &t->answer, "skipped", value_bool(true));
+		return err_new(ERR_NOT_FOUND, "restic is not installed");
+	}
 	TRY(open_sources(b, paths));
 	TRY(prepare_repositories(b));
 	TRY(sources_save(t, b->sources, b->count));

@@ -67,19 +67,21 @@ struct err *restic_check_missing(const struct restic *r)
 {
 	if (value_count(&r->missing) == 0)
 		return NULL;
-	return err_new(ERR_NOT_FOUND, "the bucket has lost %zu of the earlier backups",
+	return err_new(ERR_NOT_FOUND, "%s has lost %zu of the earlier backups", r->place,
 		       value_count(&r->missing));
 }
 
 struct err *task_check(struct task *t)
 {
-	struct restic_damage damage = { "the bucket does not have the repository" };
+	struct restic_damage damage;
 	scoped_err struct err *loss = NULL;
 	scoped_restic r = { 0 };
 	bool exists;
 
 	TRY(restic_init(&r, t, t->request));
 	TRY(restic_find_repository(&r, &exists));
+	damage = (struct restic_damage){ arena_printf(t->a, "%s does not have the repository",
+						      r.place) };
 	if (exists)
 		TRY(restic_check(&r, value_get_cstr(t->a, t->request, "share"),
 				 system_monotonic_ms() + CHECK_MS, &damage));

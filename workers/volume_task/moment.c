@@ -244,8 +244,11 @@ static struct err *read_moment(struct moment *m)
 			s->saved = m->frozen[s - m->sources];
 		} else if (s->method == SOURCE_FROZEN) {
 			s->method = SOURCE_LIVE;
-			source_warn(s, err_new(m->lapse->code, "the backup is not consistent: %s",
-					       m->lapse->message));
+			/* Nobody has asked for the default pause, which a busy volume exceeds. */
+			if (!value_true(value_get(m->task->request, "mayLapse")))
+				source_warn(s, err_new(m->lapse->code,
+						       "the backup is not consistent: %s",
+						       m->lapse->message));
 		}
 	}
 	return NULL;

@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/storage/backups/files.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/array.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
@@ -26,13 +28,18 @@
 void restic_deinit(struct restic *r)
 {
 	s3_free(r->s3);
+	node_store_close(&r->store);
 }
 
 struct err *restic_reach(struct restic *r)
 {
 	struct catalog none = { 0 };
-	struct err *e = s3_list(r->s3, r->folder, &none);
+	struct err *e;
+	bool has_keys;
 
+	if (r->s3 == NULL)
+		return node_store_has(&r->store, "keys/", &has_keys);
+	e = s3_list(r->s3, r->folder, &none);
 	catalog_deinit(&none);
 	return e;
 }
@@ -47,13 +54,19 @@ struct err *restic_init(struct restic *r, struct task *t, const struct value *re
 		.task = t,
 		.a = t->a,
 		.request = request,
+		.place = "the bucket",
 		.bucket = tripod__backup__bucket__unpack(&allocator, packed.len, packed.data),
 		.folder = arena_printf(t->a, "volumes/%s/", name),
 		.snapshots = value_object(),
 		.missing = value_list(),
 		.added = value_list(),
 	};
-	if (r->bucket == NULL || name[0] == '\0' || name[strspn(name, "0123456789abcdef")] != '\0')
+	if (value_get(request, "store") != NULL) {
+		TRY(node_store_open(t, request, &r->store));
+		r->place = arena_printf(r->a, "node %s", r->store.node);
+		return restic_reach(r);
+	}
+	if (r->bucket == NULL || !backup_repository_name_is_valid(name))
 		return err_new(ERR_BAD_REQUEST, "the task names no repository");
 	TRY(s3_new(r->bucket, NULL, &r->s3));
 	TRY(restic_reach(r));
@@ -83,7 +96,7 @@ static void add_variable(struct arena *a, struct words *w, const char *name, con
 		add_words(a, w, WORDS(arena_printf(a, "%s=%s", name, value)));
 }
 
-static struct err *make_environment(struct restic *r, struct words *w)
+static struct err *add_bucket(struct restic *r, struct words *argv, struct words *w)
 {
 	static const char *const inherited[] = { "http_proxy", "https_proxy", "HTTPS_PROXY",
 						 "no_proxy", "NO_PROXY" };
@@ -99,29 +112,40 @@ static struct err *make_environment(struct restic *r, struct words *w)
 	add_variable(a, w, "AWS_DEFAULT_REGION", b->region);
 	add_variable(a, w, "RESTIC_REPOSITORY",
 		     arena_printf(a, "s3:%s/%s/%s%s", b->endpoint, b->name, b->prefix, r->folder));
-	add_variable(a, w, "RESTIC_PASSWORD", value_get_cstr(a, r->request, "password"));
 	add_variable(a, w, "SSL_CERT_FILE", release_ca_file());
-	add_variable(a, w, "RESTIC_CACHE_DIR", arena_printf(a, "%s/cache", r->task->dir));
-	add_variable(a, w, "TMPDIR", r->task->dir);
-	/* Its memory grows with the number of cores that it uses. */
-	add_variable(a, w, "GOMAXPROCS", "2");
 	for (size_t i = 0; i < ARRAY_SIZE(inherited); i++)
 		add_variable(a, w, inherited[i], getenv(inherited[i]));
+	add_words(a, argv,
+		  WORDS("--option",
+			b->virtual_host ? "s3.bucket-lookup=dns" : "s3.bucket-lookup=path"));
+	if (r->bucket->ca[0] != '\0')
+		add_words(a, argv, WORDS("--cacert", arena_printf(a, "%s/" CA_FILE, r->task->dir)));
 	return NULL;
+}
+
+static void add_store(struct restic *r, struct words *argv, struct words *w)
+{
+	add_variable(r->a, w, "RESTIC_REPOSITORY", arena_printf(r->a, "rest:%s", r->store.url));
+	add_words(r->a, argv,
+		  WORDS("--cacert", r->store.ca_file, "--tls-client-cert", r->store.identity_file));
 }
 
 static struct err *run_once(struct restic *r, struct task_program *p)
 {
 	struct words argv = { 0 }, environment = { 0 };
 
-	TRY(make_environment(r, &environment));
-	add_words(
-		r->a, &argv,
-		WORDS("restic", "--quiet", "--option",
-		      r->bucket->virtual_host ? "s3.bucket-lookup=dns" : "s3.bucket-lookup=path"));
-	if (r->bucket->ca[0] != '\0')
-		add_words(r->a, &argv,
-			  WORDS("--cacert", arena_printf(r->a, "%s/" CA_FILE, r->task->dir)));
+	add_words(r->a, &argv, WORDS("restic", "--quiet"));
+	if (r->s3 != NULL)
+		TRY(add_bucket(r, &argv, &environment));
+	else
+		add_store(r, &argv, &environment);
+	add_variable(r->a, &environment, "RESTIC_PASSWORD",
+		     value_get_cstr(r->a, r->request, "password"));
+	add_variable(r->a, &environment, "RESTIC_CACHE_DIR",
+		     arena_printf(r->a, "%s/cache", r->task->dir));
+	add_variable(r->a, &environment, "TMPDIR", r->task->dir);
+	/* Its memory grows with the number of cores that it uses. */
+	add_variable(r->a, &environment, "GOMAXPROCS", "2");
 	add_words(r->a, &argv, p->argv);
 	p->argv = argv.items;
 	p->environment = environment.items;
@@ -163,6 +187,8 @@ struct err *restic_read_version(struct restic *r, int *ret)
 
 static struct err *has_objects(struct restic *r, const char *prefix, bool *ret)
 {
+	if (r->s3 == NULL)
+		return node_store_has(&r->store, prefix, ret);
 	return s3_has_objects(r->s3, arena_printf(r->a, "%s%s", r->folder, prefix), ret);
 }
 
@@ -181,14 +207,16 @@ static void find_missing(struct restic *r)
 
 struct err *restic_create_repository(struct restic *r)
 {
-	bool has_data, has_snapshots;
+	bool has_data, has_snapshots, has_keys = false;
 
 	TRY(has_objects(r, "data/", &has_data));
 	TRY(has_objects(r, "snapshots/", &has_snapshots));
-	if (has_data || has_snapshots)
-		return err_new(ERR_CORRUPT, "the bucket has lost the object %sconfig", r->folder);
+	if (restic_is_append_only(r))
+		TRY(has_objects(r, "keys/", &has_keys));
+	if (has_data || has_snapshots || has_keys)
+		return err_new(ERR_CORRUPT, "%s has lost the object %sconfig", r->place, r->folder);
 	/* An interrupted `init` leaves a key, which restic would refuse or mistake for the new one. */
-	if (value_empty(value_get(r->request, "keep")))
+	if (value_empty(value_get(r->request, "keep")) && !restic_is_append_only(r))
 		TRY(s3_delete_folder(r->s3, arena_printf(r->a, "%skeys/", r->folder)));
 	find_missing(r);
 	return restic_run(r, &(struct task_program){ WORDS("init") });
@@ -275,17 +303,54 @@ struct err *restic_save(struct restic *r, const struct task_volume *v, struct re
 	return e;
 }
 
+bool restic_is_append_only(const struct restic *r)
+{
+	return r->s3 == NULL && !value_is(value_get(r->task->request, "action"), "prune");
+}
+
 struct err *restic_forget(struct restic *r, const struct value *ids)
 {
 	struct words argv = { 0 };
 
-	if (value_count(ids) == 0)
+	if (value_count(ids) == 0 || restic_is_append_only(r))
 		return NULL;
 	TRY(restic_reach(r));
 	add_words(r->a, &argv, WORDS("forget", "--prune"));
 	VALUE_FOR(id, ids)
 		add_words(r->a, &argv, WORDS(value_cstr(r->a, id)));
 	return restic_run(r, &(struct task_program){ argv.items });
+}
+
+/* Only among those from before this task, which may have been replaced by one on another node. */
+struct err *restic_forget_unlisted(struct restic *r)
+{
+	struct value ids = value_list();
+	struct err *e;
+
+	for (size_t i = 0; i < value_member_count(&r->snapshots); i++) {
+		const struct bytes id = member_key(value_member_at(&r->snapshots, i));
+
+		if (!value_list_has(value_get(r->request, "keep"), id))
+			value_append(r->a, &ids, value_text(id));
+	}
+	e = restic_forget(r, &ids);
+	if (e == NULL || e->code != ERR_CONFLICT)
+		return err_wrap(e, "old backups were not deleted");
+	err_free(e); /* A task after the end of the lock deletes them. */
+	return NULL;
+}
+
+struct err *task_prune(struct task *t)
+{
+	scoped_restic r = { 0 };
+
+	TRY(restic_init(&r, t, t->request));
+	TRY(restic_list_snapshots(&r));
+	value_set(t->a, &t->answer, "missing", r.missing);
+	/* Then the unlisted ones may be all that is left. */
+	if (value_count(&r.missing) == value_count(value_get(t->request, "keep")))
+		return NULL;
+	return restic_forget_unlisted(&r);
 }
 
 /* ---- restoring and erasing ---- */
@@ -301,7 +366,8 @@ struct err *task_restore(struct task *t, const struct task_volume *target)
 	TRY(restic_list_snapshots(&r));
 	if (strcmp(id, "latest") != 0 && value_get(&r.snapshots, id) == NULL)
 		return err_new(ERR_NOT_FOUND,
-			       "the bucket no longer has the backup %s: try '--backup latest'", id);
+			       "%s no longer has the backup %s: try '--backup latest'", r.place,
+			       id);
 	if (target->is_device)
 		return restic_run(
 			&r, &(struct task_program){ WORDS("dump", "--no-lock", id, TASK_VOLUME),
@@ -312,9 +378,14 @@ struct err *task_restore(struct task *t, const struct task_volume *target)
 				      WORDS("restore", "--no-lock", id, "--target", ".", sparse) });
 }
 
+/* A node erases a repository that it stores by itself. */
 struct err *task_erase(struct task *t)
 {
+	const char *name = value_get_cstr(t->a, t->request, "repository");
 	scoped_restic r = { 0 };
 
+	if (value_get(t->request, "store") != NULL)
+		return stored_files_remove(t->backups,
+					   arena_printf(t->a, BACKUP_STORE_VOLUMES "/%s", name));
 	return restic_init(&r, t, t->request) ?: s3_delete_folder(r.s3, r.folder);
 }

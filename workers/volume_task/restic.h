@@ -4,6 +4,7 @@
 #define WORKERS_VOLUME_TASK_RESTIC_H
 
 #include "master/backup/s3.h"
+#include "workers/volume_task/node_store.h"
 #include "workers/volume_task/restic_adapter.h"
 #include "workers/volume_task/task.h"
 
@@ -13,9 +14,11 @@ struct restic {
 	struct task *task;
 	struct arena *a;
 	const struct value *request; /* The task or a sibling: `repository`, `password`, `keep`. */
+	const char *place;           /* For messages: "the bucket", or the node. */
 	Tripod__Backup__Bucket *bucket;
 	const char *folder; /* Below the prefix of the bucket, with a slash at its end. */
-	struct s3 *s3;
+	struct s3 *s3;      /* NULL: the repository is in `store`. */
+	struct node_store store;
 	struct value snapshots; /* From before this task: the list of tags for each ID. */
 	struct value missing;   /* The IDs in `keep` that are certainly gone. */
 	struct value added;     /* The IDs that this task has saved. */
@@ -25,13 +28,13 @@ struct err *restic_init(struct restic *r, struct task *t, const struct value *re
 void restic_deinit(struct restic *r);
 #define scoped_restic __attribute__((cleanup(restic_deinit))) struct restic
 
-/* restic itself would try for many minutes to reach a bucket that is away. */
+/* restic itself would try for many minutes to reach a bucket or node that is away. */
 struct err *restic_reach(struct restic *r) MUST_CHECK;
 /* p->argv begins with the command. CONFLICT: the repository is locked. */
 struct err *restic_run(struct restic *r, struct task_program *p) MUST_CHECK;
 struct err *restic_read_version(struct restic *r, int *ret) MUST_CHECK;
 struct err *restic_find_repository(struct restic *r, bool *ret_exists) MUST_CHECK;
-/* Either of these sets `snapshots` and `missing`. */
+/* Either of these sets `snapshots` and `missing`. CORRUPT: there are remains of a repository. */
 struct err *restic_create_repository(struct restic *r) MUST_CHECK;
 struct err *restic_list_snapshots(struct restic *r) MUST_CHECK;
 
@@ -45,8 +48,12 @@ struct restic_pass {
 };
 struct err *restic_save(struct restic *r, const struct task_volume *v, struct restic_pass pass,
 			struct restic_summary *ret) MUST_CHECK;
-/* Deletes these snapshots, and the data that no other one needs. */
+/* On a node, only the task `prune` may delete anything. */
+bool restic_is_append_only(const struct restic *r);
+/* Deletes these snapshots, and the data that no other one needs, unless it is append-only. */
 struct err *restic_forget(struct restic *r, const struct value *ids) MUST_CHECK;
+/* The same for those of `snapshots` that are not in `keep`. A lock is no error. */
+struct err *restic_forget_unlisted(struct restic *r) MUST_CHECK;
 
 /* ---- check.c ---- */
 

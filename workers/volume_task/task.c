@@ -206,6 +206,8 @@ static struct err *run_action(struct task *t, const struct value *sources, const
 		return task_release_other_volumes(t) ?: task_erase(t);
 	if (value_is(action, "check"))
 		return task_release_other_volumes(t) ?: task_check(t);
+	if (value_is(action, "prune"))
+		return task_release_other_volumes(t) ?: task_prune(t);
 	if (value_is(action, "inspect"))
 		return inspect_volume(t, source);
 	if (value_is(action, "backup"))
@@ -258,6 +260,9 @@ static struct err *run_task(struct task *t)
 			value_append(t->a, users, value_member_at(pods, i)->value);
 	t->users = users;
 	t->dir = value_get_cstr(t->a, input, "dir");
+	t->pki = value_get_cstr(t->a, input, "pki");
+	t->node = value_get_cstr(t->a, input, "node");
+	t->backups = value_get_cstr(t->a, input, "backups");
 	t->places[0] =
 		(struct space_place){ t->dir,
 				      (uint64_t)value_integer(value_get(input, "dirThreshold")) };

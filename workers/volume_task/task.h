@@ -20,6 +20,8 @@ struct task {
 	const char *dir;              /* The working directory. */
 	struct space_place places[2]; /* For snapshots: that directory, and the one of copies. */
 	struct value answer;
+	const char *pki, *node; /* The directory of this node's certificate, and its name. */
+	const char *backups;    /* Where this node stores those of others. */
 };
 
 struct task_volume {
@@ -45,6 +47,7 @@ struct err *task_copy_directory(struct arena *a, const char *from, const char *t
 /* `paths` has those of the request's source and of its siblings. */
 struct err *task_back_up(struct task *t, const struct value *paths) MUST_CHECK;
 struct err *task_check(struct task *t) MUST_CHECK;
+struct err *task_prune(struct task *t) MUST_CHECK;
 struct err *task_restore(struct task *t, const struct task_volume *target) MUST_CHECK;
 struct err *task_erase(struct task *t) MUST_CHECK;
 

@@ -79,4 +79,32 @@ struct value volume_document_get(struct arena *a, const struct value *object, co
 void volume_document_set(struct arena *a, struct value *object, const char *note,
 			 const struct value *document);
 
+/* ---- backups on nodes (docs/internals/agent/backup-store.md) ---- */
+
+/* Annotation of a Node: its bytes for backups of others. Absent: its agent knows no such backups. */
+#define BACKUP_STORE_FREE_NOTE "tripod.io/backups-available"
+
+#define BACKUP_STORE_PATH    "backups"      /* In the agent's directory, and on its port. */
+#define BACKUP_STORE_VOLUMES "volumes"      /* The folder of the restic repositories there. */
+#define BACKUP_GRANT_PATH    "backupGrants" /* On the port. */
+
+#define BACKUP_REPOSITORY_NAME_MAX 64
+
+enum backup_access {
+	BACKUP_NO_ACCESS,
+	BACKUP_READ,
+	BACKUP_APPEND, /* Deletes only locks. */
+	BACKUP_PRUNE,
+	BACKUP_ACCESSES,
+};
+static const char *const backup_access_names[BACKUP_ACCESSES] = { "none", "read", "append",
+								  "prune" };
+
+static inline bool backup_repository_name_is_valid(const char *name)
+{
+	const size_t len = strspn(name, "0123456789abcdef");
+
+	return len > 0 && len <= BACKUP_REPOSITORY_NAME_MAX && name[len] == '\0';
+}
+
 #endif

@@ -8,6 +8,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/line_diff.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/own_names.h"
 #include "api/machinery/tripod/replicated.h"
@@ -60,12 +61,13 @@ static void remove_heartbeat(struct value *node)
 			value_remove(value_at(conditions, i), "lastHeartbeatTime");
 	remove_annotation(node, LOCAL_PATH_FREE_NOTE);
 	remove_annotation(node, REPLICATED_FREE_NOTE);
+	remove_annotation(node, BACKUP_STORE_FREE_NOTE);
 }
 
 static bool is_part_of_heartbeat(struct bytes key)
 {
 	return bytes_eq_str(key, "lastHeartbeatTime") || bytes_eq_str(key, LOCAL_PATH_FREE_NOTE) ||
-	       bytes_eq_str(key, REPLICATED_FREE_NOTE);
+	       bytes_eq_str(key, REPLICATED_FREE_NOTE) || bytes_eq_str(key, BACKUP_STORE_FREE_NOTE);
 }
 
 /* Without copies, since every heartbeat pays for this. */

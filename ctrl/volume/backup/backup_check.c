@@ -47,14 +47,6 @@ static bool is_due(const struct backup_repository *r)
 	return false;
 }
 
-static bool is_being_saved(const struct backup_repository *r, const struct backup_claim *c)
-{
-	struct backup_group g;
-
-	backup_group_find(r, c, &g);
-	return backup_group_driver(&g) != NULL;
-}
-
 /* The number of shares changes only between rounds, so that each round reads everything. */
 static void choose_share(struct backup_repository *r)
 {
@@ -70,9 +62,9 @@ static void choose_share(struct backup_repository *r)
 
 bool backup_check_begin(struct backup_repository *r, const struct backup_claim *c)
 {
-	if (backup_list_newest(r, false) == NULL || !is_due(r))
+	if (backup_list_newest(r, false) == NULL || backup_store_is_gone(r) || !is_due(r))
 		return false;
-	if (backup_repository_node(r)[0] == '\0' || (c != NULL && is_being_saved(r, c))) {
+	if (backup_repository_node(r)[0] == '\0' || (c != NULL && backup_is_due_in_group(r, c))) {
 		plan_again(r->rc->plan, BUSY_MS);
 		return false;
 	}

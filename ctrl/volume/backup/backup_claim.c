@@ -206,7 +206,7 @@ const char *backup_target_read(struct reconcile *rc, struct backup_target *ret)
 	scoped_err struct err *e = NULL;
 
 	if (row == NULL || rc->signer == NULL)
-		return "the cluster has no bucket: see 'tripod backup configure'";
+		return "backups are off: run 'tripod backup configure --on'";
 	e = rc->signer->read_backup_target(rc->signer, cache_read(rc->arena, row), rc->arena, ret);
 	return e != NULL ? arena_strdup(rc->arena, e->message) : NULL;
 }
@@ -230,16 +230,47 @@ static struct bytes read_claim_uid(struct bytes secret, struct bytes prefix)
 }
 
 const struct cache_row *backup_repositories_of(const struct cache_kind *repositories,
-					       const struct cache_row *claim,
-					       struct cache_cursor *at)
+					       const char *claim_uid, struct cache_cursor *at)
 {
 	const struct selector_key key = { read_claim_uid, BYTES_STR(VOLUME_REPOSITORY_PREFIX),
-					  BYTES_STR(claim->uid) };
+					  BYTES_STR(claim_uid) };
 
 	return cache_with_values(repositories, VOLUME_REPOSITORY_NAMESPACE, &key, 1, at);
 }
 
-static const struct value *find_last(const struct value *state)
+/* Successors within an epoch have the name of the first with "n" and their number. */
+static long number_successor(const char *name, const char *first)
+{
+	const char *rest = name + strlen(first);
+
+	if (!bytes_has_prefix(BYTES_STR(name), BYTES_STR(first)) || rest[0] != 'n')
+		return 0;
+	return min(strtol(rest + 1, NULL, 10), (long)INT32_MAX);
+}
+
+const char *backup_current_name(struct reconcile *rc, const char *claim_uid, const char *epoch)
+{
+	const char *first = backup_repository_name(rc->arena, claim_uid, epoch), *last = first;
+	struct cache_cursor at;
+
+	for (const struct cache_row *r = backup_repositories_of(
+		     reconcile_kind(rc, KIND_VOLUME_REPOSITORY), claim_uid, &at);
+	     r != NULL; r = cache_next(&at))
+		if (number_successor(r->name, first) > number_successor(last, first))
+			last = r->name;
+	return arena_strdup(rc->arena, last);
+}
+
+const char *backup_successor_name(const struct backup_repository *r)
+{
+	struct arena *a = r->rc->arena;
+	const char *first =
+		backup_repository_name(a, value_get_cstr(a, &r->state, "uid"), r->target.epoch);
+
+	return arena_printf(a, "%sn%ld", first, number_successor(r->row->name, first) + 1);
+}
+
+const struct value *backup_state_last(const struct value *state)
 {
 	const struct value *backups = value_get(state, "backups");
 
@@ -252,8 +283,8 @@ const struct value *backup_newest_state(struct reconcile *rc, const struct cache
 	const struct value *newest = NULL;
 	struct cache_cursor at;
 
-	for (const struct cache_row *r =
-		     backup_repositories_of(reconcile_kind(rc, KIND_VOLUME_REPOSITORY), claim, &at);
+	for (const struct cache_row *r = backup_repositories_of(
+		     reconcile_kind(rc, KIND_VOLUME_REPOSITORY), claim->uid, &at);
 	     r != NULL; r = cache_next(&at)) {
 		struct value *state;
 
@@ -262,19 +293,31 @@ const struct value *backup_newest_state(struct reconcile *rc, const struct cache
 		state = ARENA_NEW(rc->arena, struct value);
 		*state = volume_document_get(rc->arena, cache_read(rc->arena, r),
 					     VOLUME_REPOSITORY_NOTE);
-		if (newest == NULL || bytes_cmp(value_get_bytes(find_last(state), "time"),
-						value_get_bytes(find_last(newest), "time")) > 0)
+		if (newest == NULL ||
+		    bytes_cmp(value_get_bytes(backup_state_last(state), "time"),
+			      value_get_bytes(backup_state_last(newest), "time")) > 0)
 			newest = state;
 	}
 	return newest;
 }
 
+void backup_claim_set_last(struct arena *a, struct backup_claim *c, const struct value *state)
+{
+	struct value last;
+
+	if (backup_state_last(state) == NULL) {
+		value_remove(&c->status, "last");
+		return;
+	}
+	last = value_copy(a, backup_state_last(state));
+	if (last.type == VALUE_OBJECT)
+		value_take(a, &last, state, "store");
+	value_set(a, &c->status, "last", last);
+}
+
 bool backup_claim_correct(struct reconcile *rc, struct backup_claim *c, const struct value *state)
 {
-	if (find_last(state) != NULL)
-		value_set(rc->arena, &c->status, "last", *find_last(state));
-	else
-		value_remove(&c->status, "last");
+	backup_claim_set_last(rc->arena, c, state);
 	return backup_claim_save(rc, c);
 }
 
@@ -311,24 +354,15 @@ static const char *check_share(struct reconcile *rc)
 			 "some of them expire";
 }
 
-static void ensure_repository(struct reconcile *rc, const struct backup_claim *c,
-			      const struct backup_target *target)
+void backup_repository_create(struct reconcile *rc, const struct backup_target *target,
+			      const char *name, struct value *state)
 {
+	struct value secret = value_object(), password = value_str(target->new_password);
 	struct arena *a = rc->arena;
-	const char *name = backup_repository_name(a, c->row->uid, target->epoch);
-	struct value secret = value_object(), state = value_object(),
-		     password = value_str(target->new_password);
 
-	if (cache_get(reconcile_kind(rc, KIND_VOLUME_REPOSITORY), VOLUME_REPOSITORY_NAMESPACE,
-		      name) != NULL)
-		return;
-	value_set_str(a, &state, "repository", target->new_name);
-	value_set_str(a, &state, "namespace", c->row->ns);
-	value_set_str(a, &state, "claim", c->row->name);
-	value_set_str(a, &state, "uid", c->row->uid);
-	value_set(a, &state, "lineage", value_int(target->lineage));
-	value_set(a, &state, "retainMs", value_int(c->retain_ms));
-	volume_document_set(a, &secret, VOLUME_REPOSITORY_NOTE, &state);
+	value_set_str(a, state, "repository", target->new_name);
+	value_set(a, state, "lineage", value_int(target->lineage));
+	volume_document_set(a, &secret, VOLUME_REPOSITORY_NOTE, state);
 	value_set_str(a, value_get(&secret, "metadata"), "name", name);
 	value_set_str(a, value_get(&secret, "metadata"), "namespace", VOLUME_REPOSITORY_NAMESPACE);
 	value_set_str(a, &secret, "type", VOLUME_REPOSITORY_TYPE);
@@ -337,6 +371,25 @@ static void ensure_repository(struct reconcile *rc, const struct backup_claim *c
 	value_set(a, value_need_object(a, &secret, "data"), "password", password);
 	plan_create(rc->plan, kind_resource(KIND_VOLUME_REPOSITORY),
 		    kind_message(KIND_VOLUME_REPOSITORY), &secret);
+}
+
+static void ensure_repository(struct reconcile *rc, const struct backup_claim *c,
+			      const struct backup_target *target)
+{
+	const char *name = backup_current_name(rc, c->row->uid, target->epoch);
+	struct value state = value_object();
+	struct arena *a = rc->arena;
+
+	if (cache_get(reconcile_kind(rc, KIND_VOLUME_REPOSITORY), VOLUME_REPOSITORY_NAMESPACE,
+		      name) != NULL)
+		return;
+	value_set_str(a, &state, "namespace", c->row->ns);
+	value_set_str(a, &state, "claim", c->row->name);
+	value_set_str(a, &state, "uid", c->row->uid);
+	value_set(a, &state, "retainMs", value_int(c->retain_ms));
+	if (target->uses_nodes)
+		value_set_str(a, &state, "store", "");
+	backup_repository_create(rc, target, name, &state);
 }
 
 static void remind_of_restore(struct reconcile *rc, const struct cache_row *row)

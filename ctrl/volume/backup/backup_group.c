@@ -25,6 +25,9 @@ int64_t backup_due_ms(const struct backup_repository *r, const struct backup_cla
 		return DUE_ON_REQUEST;
 	if (c->interval_ms == 0)
 		return INT64_MAX;
+	/* The backups have left the cluster with their node. */
+	if (failures == 0 && backup_list_newest(r, false) != NULL && backup_store_is_gone(r))
+		return DUE_AT_ONCE;
 	if (failures > 0)
 		pause_ms = min(pause_ms,
 			       (int64_t)backoff_after((uint64_t)failures, RETRY_MS, RETRY_MS_MAX));
@@ -173,6 +176,7 @@ void backup_group_find(const struct backup_repository *r, const struct backup_cl
 {
 	struct backup_group all = { 0 };
 
+	ASSERT(r->rc != NULL);
 	*ret = (struct backup_group){ .members = { { *r, *c } }, .count = 1 };
 	ret->members[0].repository.state = value_copy(r->rc->arena, &r->state);
 	ret->members[0].claim.status = value_copy(r->rc->arena, &c->status);
@@ -184,4 +188,12 @@ void backup_group_find(const struct backup_repository *r, const struct backup_cl
 	for (const struct backup_member *m = all.members; m < all.members + all.count; m++)
 		if (m->claim.row != c->row && comes_along(&m->claim, c))
 			ret->members[ret->count++] = *m;
+}
+
+bool backup_is_due_in_group(const struct backup_repository *r, const struct backup_claim *c)
+{
+	struct backup_group g;
+
+	backup_group_find(r, c, &g);
+	return backup_group_driver(&g) != NULL;
 }

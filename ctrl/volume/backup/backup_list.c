@@ -107,6 +107,16 @@ static struct value find_needed_moments(const struct backup_repository *r)
 	return moments;
 }
 
+void backup_list_drop(struct backup_repository *r, const struct value *ids)
+{
+	struct value kept = value_list();
+
+	VALUE_FOR(backup, get_backups(r))
+		if (!value_list_has(ids, value_get_bytes(backup, "id")))
+			value_append(r->rc->arena, &kept, *backup);
+	value_set(r->rc->arena, &r->state, "backups", kept);
+}
+
 /* The newest backup and the newest consistent one stay in any case. */
 bool backup_list_drop_extras(struct backup_repository *r)
 {
@@ -180,18 +190,16 @@ void backup_list_add(struct backup_repository *r, struct backup_claim *c,
 {
 	static const char *const fields[] = { "id",     "time",   "bytes", "consistent",
 					      "moment", "claims", "extra" };
-	struct value backups = value_list(), backup = value_object();
+	struct value backup = value_object();
 	struct arena *a = r->rc->arena;
 
-	VALUE_FOR(old, get_backups(r))
-		if (!value_list_has(value_get(outcome, "missing"), value_get_bytes(old, "id")))
-			value_append(a, &backups, *old);
+	/* On a node, that is for the task `prune` to say. */
+	backup_list_drop(r, backup_store_name(r) == NULL ? value_get(outcome, "missing") : NULL);
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
 		value_take(a, &backup, outcome, fields[i]);
-	value_append(a, &backups, backup);
-	value_set(a, &r->state, "backups", backups);
+	value_append(a, value_get(&r->state, "backups"), backup);
 	value_set(a, &r->state, "template", make_template(a, c->object));
-	value_set(a, &c->status, "last", backup);
+	backup_claim_set_last(a, c, &r->state);
 	/* Its annotations may have become invalid, or its class forbids backups, since the task ended. */
 	if (c->problem != NULL || c->keep == 0)
 		return;

@@ -29,10 +29,18 @@ const char *backup_outcome_base(const struct backup_repository *r)
 
 /* ---- recording ---- */
 
-static void count_up(struct backup_repository *r, const char *key)
+static void note_store(struct backup_repository *r, const struct value *outcome)
 {
-	value_set(r->rc->arena, &r->state, key,
-		  value_int(backup_repository_number(r, key) % INT32_MAX + 1));
+	if (backup_store_name(r) == NULL)
+		return;
+	if (is_done(outcome))
+		value_remove(&r->state, "storeFailures");
+	else if (!value_empty(value_get(outcome, "damage")))
+		value_take(r->rc->arena, &r->state, outcome, "damage");
+	if (value_true(value_get(outcome, "unreachable")))
+		backup_repository_count(r, "storeFailures");
+	else /* A backup that fails may leave snapshots too. */
+		value_set(r->rc->arena, &r->state, "pruneDue", value_bool(true));
 }
 
 static void record_outcome(struct backup_repository *r, struct backup_claim *c,
@@ -45,15 +53,16 @@ static void record_outcome(struct backup_repository *r, struct backup_claim *c,
 		backup_list_add(r, c, outcome);
 		backup_check_note_backup(r, outcome);
 	}
+	note_store(r, outcome);
 	/* An extra backup leaves the claim's own schedule as it is. */
 	if (!value_true(value_get(outcome, "extra"))) {
 		value_take(a, &r->state, outcome, "attemptMs");
 		if (is_done(outcome))
 			value_set(a, &r->state, "failures", value_int(0));
 		else
-			count_up(r, "failures");
+			backup_repository_count(r, "failures");
 	}
-	count_up(r, "recorded");
+	backup_repository_count(r, "recorded");
 	value_take(a, &r->state, outcome, "node");
 	value_set_str(a, &r->state, "problem", message);
 	backup_repository_save(r);
@@ -94,6 +103,11 @@ static struct value make_outcome(const struct backup_group *g, const struct back
 		value_set(a, &outcome, "extra", value_bool(true));
 	value_set_str(a, &outcome, "message",
 		      arena_printf(a, "%.1300s", value_get_cstr(a, answer, "message")));
+	if (value_get(answer, "damage") != NULL)
+		value_set_str(a, &outcome, "damage",
+			      arena_printf(a, "%.400s", value_get_cstr(a, answer, "damage")));
+	if (!is_done(answer) && value_true(value_get(answer, "unreachable")))
+		value_set(a, &outcome, "unreachable", value_bool(true));
 	if (!is_done(answer))
 		return outcome;
 	value_set_str(a, &outcome, "state", "done");
@@ -106,9 +120,6 @@ static struct value make_outcome(const struct backup_group *g, const struct back
 		if (value_list_has(value_get(answer, "missing"), value_bytes(id)))
 			value_append(a, &missing, *id);
 	value_set(a, &outcome, "missing", missing);
-	if (value_get(answer, "damage") != NULL)
-		value_set_str(a, &outcome, "damage",
-			      arena_printf(a, "%.400s", value_get_cstr(a, answer, "damage")));
 	return outcome;
 }
 

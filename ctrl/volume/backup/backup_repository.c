@@ -8,21 +8,12 @@
  * It is checked and serves restores until it is erased. Only a repository of the cluster's present
  * epoch is written to, so a restored cluster leaves those of the original as they are.
  */
-#include "api/machinery/codec/json.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/backup/backups.h"
 #include "ctrl/volume/backup/retention.h"
 
-#define POLL_MS     500
-#define POLL_MS_MAX 10000
-#define BLOCKED_MS  (5 * 60 * 1000)
-#define ERASE_MS    3600000 /* Between attempts. */
-#define RUNS_MAX    8       /* Each call to an agent is a TLS connection. */
-
-/* Monotonic times; 0 = none. */
-struct task_memory {
-	uint64_t begun_ms, blocked_ms;
-};
+#define ERASE_MS 3600000 /* Between attempts. */
+#define RUNS_MAX 8       /* Each call to an agent is a TLS connection. */
 
 bool backup_repository_read(struct reconcile *rc, const struct cache_row *row,
 			    struct backup_repository *ret)
@@ -38,7 +29,14 @@ const struct cache_row *backup_repository_find(const struct backup_repository *r
 					       const struct cache_row *claim)
 {
 	return cache_get(reconcile_kind(r->rc, KIND_VOLUME_REPOSITORY), VOLUME_REPOSITORY_NAMESPACE,
-			 backup_repository_name(r->rc->arena, claim->uid, r->target.epoch));
+			 backup_current_name(r->rc, claim->uid, r->target.epoch));
+}
+
+bool backup_repository_is_current(const struct backup_repository *r)
+{
+	const char *uid = value_get_cstr(r->rc->arena, &r->state, "uid");
+
+	return strcmp(backup_current_name(r->rc, uid, r->target.epoch), r->row->name) == 0;
 }
 
 /* A class may be deleted only to be created again. Its absence must not make backups expire. */
@@ -63,108 +61,17 @@ bool backup_repository_claim(const struct backup_repository *r, struct backup_cl
 	return true;
 }
 
+void backup_repository_count(struct backup_repository *r, const char *key)
+{
+	value_set(r->rc->arena, &r->state, key,
+		  value_int(backup_repository_number(r, key) % INT32_MAX + 1));
+}
+
 void backup_repository_save(struct backup_repository *r)
 {
 	volume_document_set(r->rc->arena, r->secret, VOLUME_REPOSITORY_NOTE, &r->state);
 	plan_update(r->rc->plan, kind_resource(KIND_VOLUME_REPOSITORY),
 		    kind_message(KIND_VOLUME_REPOSITORY), r->secret);
-}
-
-/* ---- tasks ---- */
-
-static void poll_later(struct reconcile *rc)
-{
-	struct task_memory *m = reconcile_memory(rc, struct task_memory);
-
-	m->begun_ms = m->begun_ms ?: rc->monotonic_ms;
-	plan_again(rc->plan,
-		   min(POLL_MS + (rc->monotonic_ms - m->begun_ms) / 20, (uint64_t)POLL_MS_MAX));
-}
-
-/* The count of the retention goes on. */
-static void forget_task(struct reconcile *rc)
-{
-	*reconcile_memory(rc, struct task_memory) = (struct task_memory){ 0 };
-}
-
-static struct value make_failure(struct arena *a, const char *why)
-{
-	struct value answer = value_object();
-
-	value_set_str(a, &answer, "state", "failed");
-	value_set_str(a, &answer, "message", why);
-	return answer;
-}
-
-bool backup_task_wait(struct backup_repository *r, const char *why, struct value *ret)
-{
-	struct task_memory *m = reconcile_memory(r->rc, struct task_memory);
-
-	m->blocked_ms = m->blocked_ms ?: r->rc->monotonic_ms;
-	if (r->rc->monotonic_ms - m->blocked_ms < BLOCKED_MS) {
-		poll_later(r->rc);
-		return false;
-	}
-	forget_task(r->rc);
-	*ret = make_failure(r->rc->arena, why);
-	return true;
-}
-
-void backup_task_add_access(const struct backup_repository *r, struct value *task)
-{
-	struct arena *a = r->rc->arena;
-
-	value_take(a, task, &r->state, "repository");
-	value_set(a, task, "password",
-		  value_text(value_bytes(value_path(r->secret, "data.password"))));
-}
-
-static void send_task(struct backup_repository *r, const char *node, struct value *task)
-{
-	struct arena *a = r->rc->arena;
-	struct plan_op *op =
-		plan_node_call(r->rc->plan, arena_strdup(a, node), VOLUME_TASK_PATH, "");
-
-	backup_task_add_access(r, task);
-	value_set_str(a, task, "bucket", r->target.bucket);
-	op->body = BYTES_STR(arena_json_text(a, task));
-	op->tag = value_get_cstr(a, task, "id");
-	r->rc->plan->rerun = true;
-}
-
-bool backup_task_poll(struct backup_repository *r, const char *node, struct value task,
-		      struct value *ret)
-{
-	struct reconcile *rc = r->rc;
-	struct arena *a = rc->arena;
-	const struct plan_op *sent = plan_result(rc->results, value_get_cstr(a, &task, "id"));
-	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_NODE), "", node);
-	const struct value *state;
-	const char *message;
-
-	if (row == NULL || !row->ready)
-		return backup_task_wait(r, arena_printf(a, "node %s is not ready", node), ret);
-	if (sent == NULL) {
-		send_task(r, node, &task);
-		return false;
-	}
-	*ret = volume_document_parse(a, sent->answer);
-	message = sent->code == ERR_NOT_FOUND ? "its agent is too old for backups of volumes"
-		  : sent->code != ERR_OK      ? sent->message
-					      : value_get_cstr(a, ret, "message");
-	if (message[0] != '\0' || !value_is(value_get(ret, "state"), "done"))
-		message = arena_printf(a, "node %s: %.1000s", node, message);
-	value_set_str(a, ret, "message", message);
-	state = value_get(ret, "state");
-	if (value_is(state, "done") || value_is(state, "failed")) {
-		forget_task(rc);
-		return true;
-	}
-	if (!value_is(state, "running") && !value_is(state, "queued"))
-		return backup_task_wait(r, message, ret);
-	reconcile_memory(rc, struct task_memory)->blocked_ms = 0;
-	poll_later(rc);
-	return false;
 }
 
 /* ---- restores ---- */
@@ -188,8 +95,10 @@ static bool serve_restore(struct backup_repository *r, const char *problem)
 
 	if (!backup_repository_is_restoring(r))
 		return false;
+	if (problem == NULL && backup_store_name(r) == NULL && r->target.bucket[0] == '\0')
+		problem = "the cluster has no bucket: see 'tripod backup configure'";
 	if (problem != NULL || pod == NULL || pod->deleting)
-		answer = make_failure(a, problem ?: "the pod that held the new volume is gone");
+		backup_task_fail(r, problem ?: "the pod that held the new volume is gone", &answer);
 	else if (!backup_task_poll(r, pod->node, value_copy(a, &request), &answer))
 		return true;
 	value_take(a, &request, &answer, "state");
@@ -204,11 +113,13 @@ static bool serve_restore(struct backup_repository *r, const char *problem)
 /* If possible the node of the last backup, which has had the credentials before. */
 const char *backup_repository_node(const struct backup_repository *r)
 {
-	const char *best = "";
+	const char *best = "", *store = backup_store_name(r);
 	struct cache_cursor at;
 
 	for (const struct cache_row *n = cache_first(reconcile_kind(r->rc, KIND_NODE), &at);
 	     n != NULL; n = cache_next(&at)) {
+		if (store != NULL && (strcmp(n->name, store) == 0 || !backup_node_knows_stores(n)))
+			continue;
 		if (n->ready && value_is(value_get(&r->state, "node"), n->name))
 			return n->name;
 		if (n->ready && strcmp(n->name, best) > 0)
@@ -222,9 +133,13 @@ static void erase_repository(struct backup_repository *r)
 	struct value task = value_object(), answer;
 	struct reconcile *rc = r->rc;
 
+	if (backup_store_is_gone(r)) {
+		plan_delete(rc->plan, r->row, NULL);
+		return;
+	}
 	value_set_str(rc->arena, &task, "id", r->row->uid);
 	value_set_str(rc->arena, &task, "action", "erase");
-	if (!backup_task_poll(r, backup_repository_node(r), task, &answer))
+	if (!backup_task_poll(r, backup_store_name(r) ?: backup_repository_node(r), task, &answer))
 		return;
 	if (value_is(value_get(&answer, "state"), "done")) {
 		plan_delete(rc->plan, r->row, NULL);
@@ -256,7 +171,7 @@ static bool serves_successor(const struct backup_repository *r)
 
 	return row != NULL &&
 	       volume_claim_continues(cache_read(a, row), value_get_bytes(&r->state, "uid")) &&
-	       !has_backups(r->rc, backup_repository_name(a, row->uid, r->target.epoch));
+	       !has_backups(r->rc, backup_current_name(r->rc, row->uid, r->target.epoch));
 }
 
 static bool is_claim_gone(const struct backup_repository *r)
@@ -324,7 +239,7 @@ static void correct_status(struct backup_repository *r)
 	const char *uid = value_get_cstr(rc->arena, &r->state, "uid");
 	const struct cache_row *current =
 		cache_get(reconcile_kind(rc, KIND_VOLUME_REPOSITORY), rc->ns,
-			  backup_repository_name(rc->arena, uid, r->target.epoch ?: ""));
+			  backup_current_name(rc, uid, r->target.epoch ?: ""));
 	const bool is_newest = current != NULL && value_count(value_get(&r->state, "backups")) > 0;
 	struct backup_claim c;
 
@@ -343,9 +258,21 @@ static bool serve_claim(struct backup_repository *r, struct backup_claim *c)
 	if (backup_outcome_settle(r, c) || backup_take(r, c))
 		return true;
 	if (!backup_list_drop_extras(r))
-		return backup_check_begin(r, c);
+		return backup_prune_begin(r, c) || backup_check_begin(r, c);
 	backup_repository_save(r);
 	return true;
+}
+
+/* It has a successor in its epoch, and never got a backup. Its files may fill their node. */
+static bool is_abandoned(const struct backup_repository *r, const char *current)
+{
+	struct arena *a = r->rc->arena;
+	const char *first =
+		backup_repository_name(a, value_get_cstr(a, &r->state, "uid"), r->target.epoch);
+
+	return backup_store_name(r) != NULL && strcmp(current, r->row->name) != 0 &&
+	       bytes_has_prefix(BYTES_STR(r->row->name), BYTES_STR(first)) &&
+	       value_get(&r->state, "backups") == NULL;
 }
 
 /* True: a task or the time of retention runs, so the key keeps its state. */
@@ -353,7 +280,7 @@ static bool maintain_repository(struct backup_repository *r)
 {
 	struct reconcile *rc = r->rc;
 	const char *uid = value_get_cstr(rc->arena, &r->state, "uid");
-	const char *current = backup_repository_name(rc->arena, uid, r->target.epoch);
+	const char *current = backup_current_name(rc, uid, r->target.epoch);
 	const struct cache_row *row =
 		cache_get_uid(reconcile_kind(rc, KIND_PERSISTENT_VOLUME_CLAIM), uid);
 	bool is_current = strcmp(current, r->row->name) == 0;
@@ -362,8 +289,16 @@ static bool maintain_repository(struct backup_repository *r)
 	if (r->target.is_copy &&
 	    value_integer(value_get(&r->state, "lineage")) != r->target.lineage)
 		return false;
+	if (backup_store_name(r) == NULL && r->target.uses_nodes)
+		return false;
 	if (value_true(value_get(&r->state, "erasing"))) {
 		erase_repository(r);
+		return true;
+	}
+	if (is_abandoned(r, current)) {
+		backup_remove_holder(r);
+		value_set(rc->arena, &r->state, "erasing", value_bool(true));
+		backup_repository_save(r);
 		return true;
 	}
 	if (backup_check_is_running(r)) {
@@ -408,7 +343,10 @@ static struct err *backup_repository_reconcile(struct reconcile *rc)
 		return NULL;
 	}
 	problem = backup_target_read(rc, &r.target);
-	if (serve_restore(&r, problem)) {
+	if (problem == NULL && backup_prune_is_running(&r)) {
+		backup_remove_holder(&r);
+		backup_prune_poll(&r);
+	} else if (serve_restore(&r, problem)) {
 		backup_remove_holder(&r);
 	} else if (problem != NULL || r.target.refusal != NULL || !maintain_repository(&r)) {
 		backup_remove_holder(&r);
@@ -426,7 +364,7 @@ static void enqueue_repositories_of(struct enqueue *e, const struct cache_row *c
 	if (claim == NULL || e->all)
 		return;
 	for (const struct cache_row *r =
-		     backup_repositories_of(e->kinds[KIND_VOLUME_REPOSITORY], claim, &at);
+		     backup_repositories_of(e->kinds[KIND_VOLUME_REPOSITORY], claim->uid, &at);
 	     r != NULL; r = cache_next(&at))
 		enqueue_key(e, r->ns, r->name);
 }
@@ -458,6 +396,13 @@ static void enqueue_repositories(struct enqueue *e, const struct cache_row *old,
 	backup_enqueue_all(e, KIND_VOLUME_REPOSITORY);
 }
 
+static void enqueue_if_node_left(struct enqueue *e, const struct cache_row *old,
+				 const struct cache_row *row)
+{
+	if (row == NULL)
+		backup_enqueue_all(e, KIND_VOLUME_REPOSITORY);
+}
+
 const struct controller backup_repository_controller = {
 	.name = "volume-backup-controller",
 	.account = BACKUP_ACCOUNT,
@@ -466,7 +411,8 @@ const struct controller backup_repository_controller = {
 		     { KIND_STORAGE_CLASS, enqueue_repositories },
 		     { KIND_BACKUP_SETTINGS, enqueue_repositories },
 		     { KIND_POD, enqueue_with_holder },
-		     { KIND_NODE, NULL } },
+		     { KIND_NODE, enqueue_if_node_left },
+		     { KIND_PERSISTENT_VOLUME, NULL } },
 	.backoff_ms = 1000,
 	.backoff_ms_max = 30000,
 	.runs_max = RUNS_MAX,

@@ -27,6 +27,24 @@ void backup_remove_holder(struct backup_repository *r)
 		plan_delete(r->rc->plan, holder, NULL);
 }
 
+static void avoid_store(const struct backup_repository *r, struct value *pod)
+{
+	struct arena *a = r->rc->arena;
+	const char *store = backup_store_name(r);
+	struct value affinity;
+
+	if (store == NULL || backup_store_is_gone(r))
+		return;
+	affinity = volume_document_parse(
+		a, BYTES_STR(arena_printf(
+			   a,
+			   "{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":"
+			   "{\"nodeSelectorTerms\":[{\"matchFields\":[{\"key\":\"metadata.name\","
+			   "\"operator\":\"NotIn\",\"values\":[\"%s\"]}]}]}}}",
+			   store)));
+	value_set(a, value_get(pod, "spec"), "affinity", affinity);
+}
+
 /* Returns why it was refused, or NULL. */
 static const char *create_holder(struct backup_repository *r, const struct backup_claim *c)
 {
@@ -40,6 +58,7 @@ static const char *create_holder(struct backup_repository *r, const struct backu
 				    refused->message ?: "");
 	pod = volume_holder_pod(a, r->row->name, (const struct value *[]){ c->object, NULL },
 				with_resources);
+	avoid_store(r, &pod);
 	owner_refs_add(a, value_get(&pod, "metadata"), c->row, KIND_PERSISTENT_VOLUME_CLAIM);
 	plan_create(r->rc->plan, kind_resource(KIND_POD), kind_message(KIND_POD), &pod)->tag =
 		with_resources ? "holder with resources" : "holder";
@@ -66,7 +85,10 @@ static struct value describe_source(const struct backup_member *m)
 	return source;
 }
 
-/* The ID changes with each outcome and request, so no answer is taken for that of a later attempt. */
+/*
+ * The ID changes with each outcome and request, so no answer is taken for that of a later attempt. It also
+ * changes with each prune, which may have deleted the backup of a task that ran beside it.
+ */
 static struct value make_task(struct arena *a, const struct backup_group *g,
 			      const struct cache_row *pod)
 {
@@ -77,6 +99,10 @@ static struct value make_task(struct arena *a, const struct backup_group *g,
 	for (const struct backup_member *m = g->members; m < g->members + g->count; m++) {
 		id = arena_printf(a, "%s/%s/%s/%s", id, m->repository.row->uid,
 				  backup_outcome_base(&m->repository), m->claim.request);
+		if (backup_store_name(&m->repository) != NULL)
+			id = arena_printf(
+				a, "%s/%lld", id,
+				(long long)backup_repository_number(&m->repository, "prunes"));
 		freeze_ms = max(freeze_ms, m->claim.freeze_ms);
 		if (m != g->members)
 			value_append(a, &siblings, describe_source(m));
@@ -90,19 +116,54 @@ static struct value make_task(struct arena *a, const struct backup_group *g,
 	return task;
 }
 
+/* A sibling that has no place stays behind. */
+static enum backup_place place_members(struct backup_group *g, const char *reader)
+{
+	for (size_t i = 0; i < g->count; i++) {
+		const enum backup_place place = backup_place(&g->members[i], reader);
+
+		if (place == PLACE_CHANGES || (place == PLACE_NONE && i == 0))
+			return place;
+		if (place == PLACE_NONE)
+			g->members[i--] = g->members[--g->count];
+	}
+	return PLACE_FITS;
+}
+
+static void note_full_store(struct backup_group *g, const struct value *answer)
+{
+	for (struct backup_member *m = g->members; m < g->members + g->count; m++) {
+		if (!value_is(value_get(answer, "full"),
+			      value_get_cstr(m->repository.rc->arena, &m->repository.state,
+					     "repository")))
+			continue;
+		backup_store_note_full(&m->repository);
+		if (m != g->members)
+			backup_repository_save(&m->repository);
+	}
+}
+
 static bool advance_attempt(struct backup_group *g, struct value *ret)
 {
 	struct backup_repository *r = &g->members[0].repository;
 	const struct backup_claim *c = &g->members[0].claim;
 	const struct cache_row *pod = g->pod ?: find_holder(r);
 	struct arena *a = r->rc->arena;
+	enum backup_place place;
 
-	if (backup_list_is_full(r, c)) {
-		*ret = value_object();
-		value_set_str(a, ret, "message",
-			      "the list of backups is full, and all are younger "
-			      "than " VOLUME_BACKUP_MIN_AGE_NOTE);
-		return true;
+	if (backup_list_is_full(r, c))
+		return backup_task_fail(r,
+					"the list of backups is full, and all are younger "
+					"than " VOLUME_BACKUP_MIN_AGE_NOTE,
+					ret);
+	place = place_members(g, pod != NULL && !pod->deleting ? pod->node : "");
+	if (place == PLACE_NONE)
+		return backup_task_fail(
+			r, "the cluster has no bucket, and no other node with room for the backups",
+			ret);
+	if (place == PLACE_CHANGES) {
+		plan_again(r->rc->plan, 0); /* The write may be a sibling's. */
+		return false;
 	}
 	if (pod == NULL) {
 		const char *why = create_holder(r, c);
@@ -130,6 +191,9 @@ static const char *find_obstacle(struct arena *a, const struct backup_group *g)
 			return arena_printf(a, "it waits for a restore of claim %s", name);
 		if (backup_check_is_running(&m->repository))
 			return arena_printf(a, "it waits for a check of the backups of claim %s",
+					    name);
+		if (backup_prune_is_running(&m->repository))
+			return arena_printf(a, "it waits while old backups of claim %s are deleted",
 					    name);
 		if (backup_outcome_is_pending(&m->repository))
 			return arena_printf(a, "it waits for the last backup of claim %s", name);
@@ -170,6 +234,7 @@ bool backup_take(struct backup_repository *r, struct backup_claim *c)
 		return false;
 	}
 	if (advance_attempt(&g, &answer)) {
+		note_full_store(&g, &answer);
 		backup_outcome_commit(&g, &answer);
 	} else if (answer.type != VALUE_NULL) {
 		if (value_is(value_get(&answer, "state"), "queued"))

@@ -5,6 +5,7 @@
 
 #include "api/machinery/tripod/volume_tasks.h"
 #include "ctrl/core/signer.h"
+#include "ctrl/volume/backup/choice.h"
 #include "ctrl/volume/volumes.h"
 
 /* An administrator: no smaller role can create pods everywhere and run tasks on nodes. */
@@ -40,11 +41,19 @@ void backup_claim_report(struct reconcile *rc, struct backup_claim *c, const cha
 bool backup_claim_correct(struct reconcile *rc, struct backup_claim *c, const struct value *state);
 /* Begins an iteration like cache_with_values, which may include other repositories. */
 const struct cache_row *backup_repositories_of(const struct cache_kind *repositories,
-					       const struct cache_row *claim,
-					       struct cache_cursor *at);
+					       const char *claim_uid, struct cache_cursor *at);
+/* The name of the claim's last repository of the epoch, or the one that its first will have. */
+const char *backup_current_name(struct reconcile *rc, const char *claim_uid, const char *epoch);
+/* The newest backup in the state of a repository; NULL = none. */
+const struct value *backup_state_last(const struct value *state);
+/* Makes that backup the last one in the claim's status. */
+void backup_claim_set_last(struct arena *a, struct backup_claim *c, const struct value *state);
+/* Completes the state, and creates the Secret. Once for each target that was read. */
+void backup_repository_create(struct reconcile *rc, const struct backup_target *target,
+			      const char *name, struct value *state);
 /* The state of the claim's repository with the newest backup; NULL if the claim has no repository. */
 const struct value *backup_newest_state(struct reconcile *rc, const struct cache_row *claim);
-/* Returns why the cluster has no bucket for volumes, or NULL. */
+/* Returns why the settings of backups cannot be read, or NULL. */
 const char *backup_target_read(struct reconcile *rc, struct backup_target *ret);
 const char *backup_repository_name(struct arena *a, const char *claim_uid, const char *epoch);
 void backup_enqueue_all(struct enqueue *e, enum controller_kind kind);
@@ -66,6 +75,9 @@ const struct cache_row *backup_repository_find(const struct backup_repository *r
 					       const struct cache_row *claim);
 /* The claim's present settings, as far as they apply. False: it is gone or being deleted. */
 bool backup_repository_claim(const struct backup_repository *r, struct backup_claim *ret);
+/* Is it the one that would get the backups of its claim? */
+bool backup_repository_is_current(const struct backup_repository *r);
+const char *backup_successor_name(const struct backup_repository *r);
 bool backup_repository_is_restoring(const struct backup_repository *r);
 /* A ready node for a task without a pod, or "". */
 const char *backup_repository_node(const struct backup_repository *r);
@@ -73,7 +85,11 @@ static inline int64_t backup_repository_number(const struct backup_repository *r
 {
 	return value_integer(value_path(&r->state, path));
 }
+void backup_repository_count(struct backup_repository *r, const char *key); /* Adds one. */
 void backup_repository_save(struct backup_repository *r);
+
+/* ---- backup_task.c ---- */
+
 void backup_task_add_access(const struct backup_repository *r, struct value *task);
 /*
  * Starts a task on a node, or asks for it again. True: it has ended, or could not run for minutes,
@@ -83,6 +99,8 @@ bool backup_task_poll(struct backup_repository *r, const char *node, struct valu
 		      struct value *ret);
 /* The same while the task cannot be started. */
 bool backup_task_wait(struct backup_repository *r, const char *why, struct value *ret);
+/* The same if it cannot run at all. */
+bool backup_task_fail(struct backup_repository *r, const char *why, struct value *ret);
 
 /* ---- backup_list.c ---- */
 
@@ -92,6 +110,7 @@ bool backup_list_is_full(const struct backup_repository *r, const struct backup_
 /* Adds the backup of an outcome to the state and the claim's status, and drops old ones. */
 void backup_list_add(struct backup_repository *r, struct backup_claim *c,
 		     const struct value *outcome);
+void backup_list_drop(struct backup_repository *r, const struct value *ids);
 /* Drops the extra backups that no sibling needs any more from the state. False: there are none. */
 bool backup_list_drop_extras(struct backup_repository *r);
 
@@ -111,6 +130,8 @@ void backup_group_find(const struct backup_repository *r, const struct backup_cl
 		       struct backup_group *ret);
 /* The member whose key takes the backup; NULL if none is due. */
 const struct backup_member *backup_group_driver(const struct backup_group *g);
+/* Is a backup due that would save this claim too? */
+bool backup_is_due_in_group(const struct backup_repository *r, const struct backup_claim *c);
 bool backup_pod_has_ended(const struct cache_row *pod);
 /* Unix time from which the claim needs a backup; INT64_MAX = never. */
 int64_t backup_due_ms(const struct backup_repository *r, const struct backup_claim *c);
@@ -134,6 +155,27 @@ bool backup_check_is_running(const struct backup_repository *r);
 void backup_check_poll(struct backup_repository *r);
 /* Takes what a backup has learned about the repository into the state. */
 void backup_check_note_backup(struct backup_repository *r, const struct value *outcome);
+
+/* ---- backup_place.c ---- */
+
+/* The node that stores the repository. NULL: it is in the bucket. "": none is chosen yet. */
+const char *backup_store_name(const struct backup_repository *r);
+bool backup_store_is_gone(const struct backup_repository *r); /* Also if none is chosen. */
+void backup_store_note_full(struct backup_repository *r);
+bool backup_node_knows_stores(const struct cache_row *node);
+/* For a repository on a node. Leaves `free_bytes` and `has_failed` zero. */
+struct backup_node *backup_list_nodes(const struct backup_repository *r,
+				      const struct backup_claim *c, const char *reader,
+				      size_t *ret_count);
+enum backup_place { PLACE_FITS, PLACE_CHANGES /* By a write. */, PLACE_NONE };
+/* For a backup that the node `reader` takes. While that is "", it only tells if there can be a place. */
+enum backup_place backup_place(struct backup_member *m, const char *reader);
+
+/* ---- backup_prune.c ---- */
+
+bool backup_prune_begin(struct backup_repository *r, const struct backup_claim *c); /* If due. */
+bool backup_prune_is_running(const struct backup_repository *r);
+void backup_prune_poll(struct backup_repository *r);
 
 /* ---- backup_take.c ---- */
 

@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: runs a task on a node. [fields: unchecked]
+ *
+ *   grant access at the storing nodes, post the task -> again until it has ended -> revoke
+ *
+ * A storing node forgets a grant that is not repeated, so one that cannot be revoked ends by itself.
+ */
+#include "api/machinery/codec/json.h"
+#include "base/ip.h"
+#include "ctrl/volume/backup/backups.h"
+#include "ctrl/volume/provisioner.h"
+
+#define POLL_MS     500
+#define POLL_MS_MAX 10000
+#define BLOCKED_MS  (5 * 60 * 1000)
+
+/* Monotonic times; 0 = none. */
+struct task_memory {
+	uint64_t begun_ms, blocked_ms;
+};
+
+static void poll_later(struct reconcile *rc)
+{
+	struct task_memory *m = reconcile_memory(rc, struct task_memory);
+
+	m->begun_ms = m->begun_ms ?: rc->monotonic_ms;
+	plan_again(rc->plan,
+		   min(POLL_MS + (rc->monotonic_ms - m->begun_ms) / 20, (uint64_t)POLL_MS_MAX));
+}
+
+bool backup_task_fail(struct backup_repository *r, const char *why, struct value *ret)
+{
+	/* The count of the retention goes on. */
+	*reconcile_memory(r->rc, struct task_memory) = (struct task_memory){ 0 };
+	*ret = value_object();
+	value_set_str(r->rc->arena, ret, "state", "failed");
+	value_set_str(r->rc->arena, ret, "message", why);
+	return true;
+}
+
+bool backup_task_wait(struct backup_repository *r, const char *why, struct value *ret)
+{
+	struct task_memory *m = reconcile_memory(r->rc, struct task_memory);
+
+	m->blocked_ms = m->blocked_ms ?: r->rc->monotonic_ms;
+	if (r->rc->monotonic_ms - m->blocked_ms >= BLOCKED_MS)
+		return backup_task_fail(r, why, ret);
+	poll_later(r->rc);
+	return false;
+}
+
+void backup_task_add_access(const struct backup_repository *r, struct value *task)
+{
+	struct arena *a = r->rc->arena;
+
+	value_take(a, task, &r->state, "repository");
+	value_set(a, task, "password",
+		  value_text(value_bytes(value_path(r->secret, "data.password"))));
+	value_remove(task, "store");
+	if (backup_store_name(r) != NULL)
+		value_set_str(a, value_need_object(a, task, "store"), "node", backup_store_name(r));
+}
+
+/* ---- storing nodes ---- */
+
+struct call {
+	struct backup_repository *repository;
+	struct reconcile *rc;
+	const struct cache_row *node;
+	struct value *task;
+	enum backup_access access;
+	/* The task and its siblings, as far as they use another node. */
+	struct value *sources[VOLUME_GROUP_MAX];
+	size_t count;
+};
+
+static const char *name_store(const struct call *c, const struct value *source)
+{
+	return value_cstr(c->rc->arena, value_path(source, "store.node"));
+}
+
+/* NULL unless it is ready. */
+static const struct cache_row *find_store(const struct call *c, const struct value *source)
+{
+	const struct cache_row *row =
+		cache_get(reconcile_kind(c->rc, KIND_NODE), "", name_store(c, source));
+
+	return row != NULL && row->ready ? row : NULL;
+}
+
+static void list_sources(struct call *c)
+{
+	const struct value *action = value_get(c->task, "action"),
+			   *siblings = value_get(c->task, "siblings");
+
+	if (value_get(c->task, "store") == NULL)
+		return;
+	if (value_is(action, "erase")) {
+		value_remove(c->task, "password");
+		return;
+	}
+	c->access = value_is(action, "backup")  ? BACKUP_APPEND
+		    : value_is(action, "prune") ? BACKUP_PRUNE
+						: BACKUP_READ;
+	c->sources[c->count++] = c->task;
+	for (size_t i = 0; i < value_item_count(siblings) && c->count < VOLUME_GROUP_MAX; i++)
+		c->sources[c->count++] = value_item(siblings, i);
+}
+
+/* A node that is to hold the restored data learns nothing from the password that it would not see. */
+static bool would_disclose_password(const struct call *c)
+{
+	for (size_t i = 0; i < c->count; i++)
+		if (strcmp(name_store(c, c->sources[i]), c->node->name) == 0)
+			return !value_is(value_get(c->task, "action"), "restore");
+	return false;
+}
+
+/*
+ * "" if the node has no address. Nodes report their own, which must not lead to a loopback or link-local
+ * one. The user tells the client from an earlier machine of its name, which still has a certificate.
+ */
+static const char *make_url(const struct call *c, const struct value *source)
+{
+	const struct value *node = provisioner_read(c->rc, KIND_NODE, "", name_store(c, source));
+	const int64_t port =
+		value_integer(value_path(node, "status.daemonEndpoints.kubeletEndpoint.Port"));
+	struct arena *a = c->rc->arena;
+	struct ip ip;
+
+	VALUE_FOR(item, value_path(node, "status.addresses")) {
+		const char *host;
+
+		if (!value_is(value_get(item, "type"), "InternalIP") ||
+		    !ip_parse(value_get_bytes(item, "address"), &ip) || !ip_is_global_unicast(&ip))
+			continue;
+		host = arena_ip_text(a, &ip);
+		return arena_printf(
+			a, "https://%s@%s:%lld/" BACKUP_STORE_PATH "/" BACKUP_STORE_VOLUMES "/%s/",
+			c->node->uid,
+			strchr(host, ':') != NULL ? arena_printf(a, "[%s]", host) : host,
+			(long long)port, value_get_cstr(a, source, "repository"));
+	}
+	return "";
+}
+
+/* The task can do without a sibling, and without a revocation. */
+static void send_grants(const struct call *c, enum backup_access access)
+{
+	struct arena *a = c->rc->arena;
+
+	for (size_t i = 0; i < c->count; i++) {
+		struct value grant = value_object();
+		struct plan_op *op;
+
+		if (find_store(c, c->sources[i]) == NULL)
+			continue;
+		value_take(a, &grant, c->sources[i], "repository");
+		value_set_str(a, &grant, "task", value_get_cstr(a, c->task, "id"));
+		value_set_str(a, &grant, "node", c->node->name);
+		value_set_str(a, &grant, "uid", c->node->uid);
+		value_set_str(a, &grant, "access", backup_access_names[access]);
+		op = plan_node_call(c->rc->plan, name_store(c, c->sources[i]), BACKUP_GRANT_PATH,
+				    "");
+		op->body = BYTES_STR(arena_json_text(a, &grant));
+		op->tag = value_get_cstr(a, &grant, "repository");
+		op->alone = i > 0 || access == BACKUP_NO_ACCESS;
+	}
+}
+
+static const struct plan_op *find_grant(const struct call *c, const struct value *source)
+{
+	return plan_result(c->rc->results, value_get_cstr(c->rc->arena, source, "repository"));
+}
+
+/* restic would try again for minutes. */
+static bool fails_for_room(const struct call *c, struct value *ret)
+{
+	struct arena *a = c->rc->arena;
+
+	for (size_t i = 0; i < c->count; i++) {
+		const struct plan_op *grant = find_grant(c, c->sources[i]);
+		const struct value answer =
+			volume_document_parse(a, grant != NULL ? grant->answer : BYTES_STR(""));
+
+		if (!value_true(value_get(&answer, "full")))
+			continue;
+		backup_task_fail(c->repository,
+				 arena_printf(a, "node %s has no room for the backups",
+					      name_store(c, c->sources[i])),
+				 ret);
+		value_set_str(a, ret, "full", value_get_cstr(a, c->sources[i], "repository"));
+		return true;
+	}
+	return false;
+}
+
+static bool wait_for_store(const struct call *c, const char *why, struct value *ret)
+{
+	struct arena *a = c->rc->arena;
+
+	if (!backup_task_wait(c->repository,
+			      arena_printf(a, "node %s, which stores the backups, %.1000s",
+					   name_store(c, c->task), why),
+			      ret))
+		return false;
+	value_set(a, ret, "unreachable", value_bool(true));
+	return true;
+}
+
+/* ---- the task ---- */
+
+static void send_task(const struct call *c)
+{
+	struct arena *a = c->rc->arena;
+	struct plan_op *op;
+
+	send_grants(c, c->access);
+	for (size_t i = 0; i < c->count; i++)
+		value_set_str(a, value_get(c->sources[i], "store"), "url",
+			      make_url(c, c->sources[i]));
+	if (value_get(c->task, "store") == NULL)
+		value_set_str(a, c->task, "bucket", c->repository->target.bucket);
+	op = plan_node_call(c->rc->plan, arena_strdup(a, c->node->name), VOLUME_TASK_PATH, "");
+	op->body = BYTES_STR(arena_json_text(a, c->task));
+	op->tag = value_get_cstr(a, c->task, "id");
+	c->rc->plan->rerun = true;
+}
+
+static bool read_answer(const struct call *c, const struct plan_op *sent, struct value *ret)
+{
+	struct reconcile *rc = c->rc;
+	struct arena *a = rc->arena;
+	const struct value *state;
+	const char *message;
+
+	*ret = volume_document_parse(a, sent->answer);
+	value_remove(ret, "full");
+	message = sent->code == ERR_NOT_FOUND ? "its agent is too old for backups of volumes"
+		  : sent->code != ERR_OK      ? sent->message
+					      : value_get_cstr(a, ret, "message");
+	if (message[0] != '\0' || !value_is(value_get(ret, "state"), "done"))
+		message = arena_printf(a, "node %s: %.1000s", c->node->name, message);
+	value_set_str(a, ret, "message", message);
+	state = value_get(ret, "state");
+	if (!value_is(state, "done") && fails_for_room(c, ret))
+		return true;
+	if (value_is(state, "done") || value_is(state, "failed")) {
+		*reconcile_memory(rc, struct task_memory) = (struct task_memory){ 0 };
+		return true;
+	}
+	if (!value_is(state, "running") && !value_is(state, "queued"))
+		return backup_task_wait(c->repository, message, ret);
+	reconcile_memory(rc, struct task_memory)->blocked_ms = 0;
+	poll_later(rc);
+	return false;
+}
+
+bool backup_task_poll(struct backup_repository *r, const char *node, struct value task,
+		      struct value *ret)
+{
+	struct reconcile *rc = r->rc;
+	struct arena *a = rc->arena;
+	const struct plan_op *sent = plan_result(rc->results, value_get_cstr(a, &task, "id"));
+	struct call c = { r, rc, cache_get(reconcile_kind(rc, KIND_NODE), "", node), &task };
+
+	if (c.node == NULL || !c.node->ready)
+		return backup_task_wait(r, arena_printf(a, "node %s is not ready", node), ret);
+	backup_task_add_access(r, &task);
+	list_sources(&c);
+	if (would_disclose_password(&c))
+		return backup_task_fail(r, arena_printf(a, "node %s stores the backups", node),
+					ret);
+	if (c.count > 0 && !backup_node_knows_stores(c.node))
+		return backup_task_fail(
+			r,
+			arena_printf(a, "node %s: its agent is too old for backups on nodes", node),
+			ret);
+	if (c.count > 0 && backup_store_is_gone(r))
+		return backup_task_fail(
+			r,
+			arena_printf(a, "node %s, which stores the backups, has left the cluster",
+				     backup_store_name(r)),
+			ret);
+	if (c.count > 0 && find_store(&c, &task) == NULL)
+		return wait_for_store(&c, "is not ready", ret);
+	if (sent == NULL) {
+		send_task(&c);
+		return false;
+	}
+	if (!sent->done)
+		return wait_for_store(&c, "does not answer", ret);
+	if (!read_answer(&c, sent, ret))
+		return false;
+	send_grants(&c, BACKUP_NO_ACCESS);
+	return true;
+}
