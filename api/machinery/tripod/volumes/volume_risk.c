@@ -140,10 +140,13 @@ int64_t volume_risk_last_backup_s(const struct value *claim, const struct value 
 	return last_s;
 }
 
+/* The claim of an ephemeral volume ends with its pod anyway. */
 static bool is_declined(struct arena *a, const struct value *claim, const struct value *class)
 {
 	const char *wish = value_cstr(a, volume_backup_setting(claim, class, VOLUME_BACKUP_NOTE));
 
+	if (wish[0] == '\0' && value_is(value_get(metadata_controller(claim), "kind"), "Pod"))
+		return true;
 	return volume_backup_is_forbidden(class) || strcasecmp(wish, "off") == 0 ||
 	       strcasecmp(wish, "never") == 0;
 }
@@ -183,6 +186,8 @@ struct volume_risk volume_risk_assess(struct arena *a, const struct volume_index
 			&scratch, claim, value_get_key(&index->classes, volume_class_name(claim))),
 	};
 
+	r.backup_obstacle =
+		value_cstr(a, value_get(&status, "problem") ?: value_get(&status, "skipped"));
 	r.is_backup_consistent = value_true(value_path(&status, "last.consistent"));
 	if (last_s != 0 && !value_empty(value_path(&status, "last.store")))
 		r.backup = find_place(a, index, value_cstr(a, value_path(&status, "last.store")));

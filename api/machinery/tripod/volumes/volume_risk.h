@@ -42,8 +42,9 @@ struct volume_risk {
 	int64_t backup_age_s;       /* Negative: there is no backup. */
 	struct volume_place backup; /* Its node is NULL if the backup is outside of the cluster. */
 	bool is_backup_consistent;
-	bool has_backup_elsewhere; /* Than on `machine`, if perhaps on a node that is down. */
-	const char *machine;       /* The one on which the data depends; NULL = none. */
+	const char *backup_obstacle; /* Why the last attempt has saved nothing, or "". */
+	bool has_backup_elsewhere;   /* Than on `machine`, if perhaps on a node that is down. */
+	const char *machine;         /* The one on which the data depends; NULL = none. */
 	enum volume_fate with_machine, with_site;
 	bool is_declined; /* Its owner wants no backups. */
 	/* One machine would take everything, another could help, and no first backup is awaited. */
