@@ -484,6 +484,7 @@ TEST(policy, the_proxy_is_a_pod)
 {
 	static const char *const table[][2] = {
 		{ FROM(SPACE("kube-system")), ALL_PROXIES },
+		{ FROM("'namespaceSelector':{'matchLabels':{'name':'kube-system'}}"), ALL_PROXIES },
 		{ FROM(SPACE("kube-system") LABEL("app.kubernetes.io/name", "traefik")),
 		  ALL_PROXIES },
 		{ FROM(SPACE("ingress-nginx") LABEL("app.kubernetes.io/component", "controller")),

@@ -13,7 +13,7 @@
 #define NAME          "app.kubernetes.io/name"
 #define INSTANCE      "app.kubernetes.io/instance"
 
-static const char *const other_namespaces[] = { "ingress-nginx", "traefik" };
+static const char *const usual_namespaces[] = { OWN_NAMESPACE, "ingress-nginx", "traefik" };
 
 static const struct controller {
 	const char *name, *instance;
@@ -73,8 +73,8 @@ static bool selects_namespace(struct arena *a, const struct value *v,
 
 	if (!read_selector(a, v, &selector))
 		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(other_namespaces); i++)
-		if (names_namespace(a, selector, other_namespaces[i], namespaces))
+	for (size_t i = 0; i < ARRAY_SIZE(usual_namespaces); i++)
+		if (names_namespace(a, selector, usual_namespaces[i], namespaces))
 			return true;
 	return selector_match_labels(selector,
 				     namespaces.get_labels(namespaces.data, OWN_NAMESPACE));
