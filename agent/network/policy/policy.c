@@ -10,12 +10,16 @@
  * rules of the previous run stay in place and pods wait. That wait is limited if the cluster had no
  * policy when it was last heard, since an agent that cannot reach it must still restart its pods. A file
  * remembers this, because the kernel's rules do not survive a reboot.
+ *
+ * HAProxy serves before the first lists too, by its standby, and isolated pods admit it only by its translated
+ * source. So another file keeps the commands for that part of the table, in case the table is lost.
  */
 #include "agent/network/policy/policy.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/network/policy/policy_proxy.h"
 #include "agent/network/policy/policy_scope.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "base/closing.h"
@@ -25,8 +29,9 @@
 
 #define LOG_COMPONENT "network"
 
-#define PAUSE_MS   500  /* Minimum interval between transactions while no pod waits. */
-#define UNKNOWN_MS 3000 /* Maximum time to wait for the first policy. */
+#define PAUSE_MS     500           /* Minimum interval between transactions while no pod waits. */
+#define UNKNOWN_MS   3000          /* Maximum time to wait for the first policy. */
+#define SOURCE_BYTES (1024 * 1024) /* 5,000 nodes need a third of it. */
 
 struct watch {
 	struct client_watch watch; /* First member. */
@@ -54,6 +59,8 @@ struct policies {
 	bool v6;
 	char *marker; /* Path of the file that exists while there are policies. */
 	bool marked;
+	char *source_file;
+	struct buf source; /* Its content. */
 	uint16_t http_port, https_port;
 	struct policy_rows rows;
 	struct watch watches[POLICY_KINDS];
@@ -82,6 +89,8 @@ static void on_closed(struct loop_later *later)
 	policy_rows_deinit(&p->rows);
 	buf_deinit(&p->commands);
 	buf_deinit(&p->applied);
+	buf_deinit(&p->source);
+	free(p->source_file);
 	free(p->marker);
 	free(p);
 	closing_end(closing);
@@ -198,14 +207,50 @@ static void write_rules(struct policies *p)
 	map_deinit(&cut);
 }
 
+static void save_source(struct policies *p)
+{
+	scoped_buf source = { 0 };
+	scoped_err struct err *e = NULL;
+
+	for (int v6 = 0; v6 <= p->v6; v6++)
+		policy_proxy_write_source_alone(&p->rows, v6, &source);
+	if (bytes_eq(buf_bytes(&source), buf_bytes(&p->source)))
+		return;
+	buf_reset(&p->source);
+	buf_add(&p->source, source.data, source.len);
+	e = file_replace(p->source_file, buf_bytes(&source), 0600);
+	if (e != NULL)
+		log_warn("cannot save the source address of the proxy", LOG_ERR(e));
+}
+
+static void load_source(struct policies *p)
+{
+	scoped_err struct err *e = file_read(p->source_file, SOURCE_BYTES, &p->source);
+
+	if (e != NULL)
+		buf_reset(&p->source);
+}
+
+static bool needs_saved_source(const struct policies *p)
+{
+	return (p->lost || p->applied.len == 0) && p->source.len > 0 && policy_proxy_runs(&p->rows);
+}
+
 static void start_transaction(struct policies *p)
 {
-	if (p->busy || p->refuses || !p->dirty || !is_known(p) || p->rows.site.nodes == NULL)
+	if (p->busy || p->refuses || !p->dirty)
 		return;
-	p->dirty = false;
 	buf_reset(&p->commands);
-	write_rules(p);
-	mark_all_covered(p);
+	if (is_known(p) && p->rows.site.nodes != NULL) {
+		write_rules(p);
+		save_source(p);
+		mark_all_covered(p);
+	} else if (needs_saved_source(p)) {
+		buf_add(&p->commands, p->source.data, p->source.len);
+	} else {
+		return;
+	}
+	p->dirty = false;
 	if (!p->lost && bytes_eq(buf_bytes(&p->commands), buf_bytes(&p->applied))) {
 		complete_covered(p);
 		return;
@@ -503,6 +548,8 @@ struct policies *policies_open(struct loop *loop, struct client *client, struct 
 	loop_timer_init(&p->unknown, loop, on_lists_timeout);
 	if (nft == NULL)
 		return p;
+	p->source_file = mem_printf("%s/proxy-source.nft", dir);
+	load_source(p);
 	nft_keep(nft, NFT_TABLE_POLICIES, restore_table, p);
 	begin_watch(p, POLICY_POLICIES);
 	return p;

@@ -18,6 +18,8 @@
 #include "api/machinery/tripod/gateway_table.h"
 #include "api/machinery/tripod/proxy/proxy_pod.h"
 
+#define SOURCE_HOOK "type nat hook postrouting priority srcnat - 5; policy accept;"
+
 static const char *name_family(const struct policy_proxies *p)
 {
 	return p->v6 ? "ip6" : "ip";
@@ -180,11 +182,25 @@ void policy_proxies_write_source(const struct policy_proxies *p, struct buf *out
 		if (p->items[i].is_own || p->items[i].knows_proxies)
 			buf_add(&ranges, &p->items[i].pods, sizeof(struct cidr));
 	write_set(p, "pod_ranges", &ranges, out);
-	buf_add_str(out, "chain proxy_source {\ntype nat hook postrouting priority srcnat - 5; "
-			 "policy accept;\n");
+	buf_add_str(out, "chain proxy_source {\n" SOURCE_HOOK "\n");
 	write_other_translation(p, out);
 	buf_printf(out, "accept\nmeta skuid %u %s daddr @pod_ranges snat to %s\n}\n",
 		   p->rows->site.proxy_user, name_family(p), ip_text(&p->own->address, text));
+}
+
+void policy_proxy_write_source_alone(const struct policy_rows *r, bool v6, struct buf *out)
+{
+	scoped_arena a = { 0 };
+	const struct policy_proxies p = policy_proxies_list(&a, r, v6);
+	const char *table = arena_printf(&a, "%s " POLICY_TABLE, name_family(&p));
+
+	if (p.own == NULL || !policy_proxy_runs(r))
+		return;
+	buf_printf(out, "add table %s\n", table);
+	buf_printf(out, "add chain %s proxy_source { " SOURCE_HOOK " }\n", table);
+	buf_printf(out, "flush chain %s proxy_source\ntable %s {\n", table, table);
+	policy_proxies_write_source(&p, out);
+	buf_add_str(out, "}\n");
 }
 
 /* After the translation of the source; and for other paths before masquerading gives them the same one. */

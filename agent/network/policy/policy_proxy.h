@@ -5,6 +5,7 @@
 
 #include "agent/network/policy/policy_rows.h"
 
+#define POLICY_TABLE "tripod_policy"
 /* Names in the table. The caller writes both maps, which lead from a pod's address to its chain. */
 #define POLICY_TO_POD   "to_pod"
 #define POLICY_FROM_POD "from_pod"
@@ -40,5 +41,8 @@ void policy_proxies_write_source(const struct policy_proxies *p, struct buf *out
 /* ingress, egress: POLICY_TO_POD and POLICY_FROM_POD exist. */
 void policy_proxies_write_hooks(const struct policy_proxies *p, bool ingress, bool egress,
 				struct buf *out);
+
+/* Appends commands that write only the translation of the source, whether or not the table exists. */
+void policy_proxy_write_source_alone(const struct policy_rows *r, bool v6, struct buf *out);
 
 #endif

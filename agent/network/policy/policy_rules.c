@@ -25,7 +25,6 @@
 #include "base/ip.h"
 #include "base/limits.h"
 
-#define TABLE "tripod_policy"
 /* With br_netfilter the pods of one node find each other through the forward hook. */
 #define DISCOVERY "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n"
 
@@ -646,9 +645,10 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct 
 	egress = w.maps[POLICY_EGRESS].len > 0;
 	policy_proxies_write_source(&w.proxies, &source);
 	/* Adds the table first, so that deleting it cannot fail. */
-	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\n", w.ip, w.ip);
+	buf_printf(out, "add table %s " POLICY_TABLE "\ndelete table %s " POLICY_TABLE "\n", w.ip,
+		   w.ip);
 	if (w.chains.len > 0 || source.len > 0) {
-		buf_printf(out, "table %s " TABLE " {\n", w.ip);
+		buf_printf(out, "table %s " POLICY_TABLE " {\n", w.ip);
 		buf_add(out, w.sets.data, w.sets.len);
 		policy_proxies_write_peers(&w.proxies, ingress, egress, out);
 		buf_add(out, w.policy_chains.data, w.policy_chains.len);
