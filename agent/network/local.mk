@@ -125,6 +125,7 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/proxy/proxy_flows.c \
 	agent/network/proxy/proxy_impl.h \
 	agent/network/proxy/proxy_own_ports.c \
+	agent/network/proxy/proxy_pod_sources.c \
 	agent/network/proxy/proxy_rules.c \
 	agent/network/proxy/rules.c \
 	agent/network/proxy/rules.h \

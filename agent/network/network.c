@@ -594,6 +594,7 @@ static void open_policies(struct network *n)
 	n->site = (struct policy_site){ .nodes = &n->nodes,
 					.node = n->config.keys->name,
 					.proxy_user = ingress_find_user().user_id };
+	n->site.has_tunnel = network_has_vxlan(network_keys_backend(n->config.keys));
 	for (int v6 = 0; v6 < 2; v6++)
 		(void)cidr_parse_network(BYTES_STR(n->service_cidrs[v6]), &n->site.services[v6]);
 	if (network_keys_backend(n->config.keys) != NETWORK_NONE ||
@@ -650,6 +651,7 @@ static void open_rules(struct network *n)
 		.external_proxy = network_keys_have_external_proxy(n->config.keys),
 		.external_network = n->config.cni == CNI_MODE_EXTERNAL,
 		.masquerade_to_nodes = network_has_vxlan(network_keys_backend(n->config.keys)),
+		.nodes = &n->nodes,
 		.on_refused = on_service_refused,
 		.data = n
 	};

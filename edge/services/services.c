@@ -10,6 +10,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/gateway_table.h"
+#include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_service.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/array.h"
@@ -386,6 +387,9 @@ static struct service_spec *read_spec(const struct value *service)
 		read_ips(&spec->arena, value_get(v, "externalIPs"), NULL, &spec->external_ips);
 	spec->as_backend = ingress_service_read(&spec->arena, service);
 	spec->of_gateway = value_get(labels, GATEWAY_MANAGED_LABEL) != NULL;
+	spec->of_ingress =
+		value_get(labels, INGRESS_SERVICE_LABEL) != NULL &&
+		value_is(value_path(service, "metadata.namespace"), INGRESS_SERVICE_NAMESPACE);
 	read_service_ports(value_get(v, "ports"), spec);
 	if (value_is(type, "LoadBalancer")) {
 		read_ingress(service, spec);

@@ -92,7 +92,8 @@ struct service_spec {
 	bool announced;
 	const struct ingress_service *as_backend;
 	bool of_gateway;
-	bool of_cloud; /* Its load balancer may send to node ports. */
+	bool of_ingress; /* It gives all Ingresses an address. */
+	bool of_cloud;   /* Its load balancer may send to node ports. */
 	/* If it has ports of the nodes' own addresses: one of those addresses. Otherwise len is 0. */
 	struct ip node_address;
 	uint32_t affinity_s;  /* 0 = none. */

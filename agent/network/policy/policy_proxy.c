@@ -113,6 +113,12 @@ static void add_address(struct buf *networks, const struct ip *address)
 	buf_add(networks, &network, sizeof(network));
 }
 
+static void add_tunnels(const struct policy_proxies *p, struct buf *networks)
+{
+	for (size_t i = 0; p->rows->site.has_tunnel && i < p->count; i++)
+		add_address(networks, &p->items[i].pods.ip);
+}
+
 /* One rule for each port at which HAProxy listens. */
 static void write_for_ports(const struct policy_proxies *p, const char *rest, struct buf *out)
 {
@@ -136,6 +142,7 @@ static void write_destinations(const struct policy_proxies *p, struct buf *out)
 		for (size_t i = 0; i < row->ip_count; i++)
 			if (ip_is_v6(&row->ips[i]) == p->v6)
 				add_address(&addresses, &row->ips[i]);
+	add_tunnels(p, &addresses);
 	write_set(p, "nodes", &addresses, out);
 	buf_add_str(out, "chain " POLICY_TO_PROXY " {\nfib daddr type local accept\n");
 	write_for_ports(p, p->v6 ? "ip6 daddr @nodes accept" : "ip daddr @nodes accept", out);
@@ -146,11 +153,15 @@ void policy_proxies_write_peers(const struct policy_proxies *p, bool ingress, bo
 				struct buf *out)
 {
 	scoped_buf addresses = { 0 };
+	scoped_buf tunnels = { 0 };
 
 	for (size_t i = 0; i < p->count; i++)
 		add_address(&addresses, &p->items[i].address);
 	if (ingress && p->count > 0)
 		write_set(p, POLICY_PROXIES, &addresses, out);
+	add_tunnels(p, &tunnels);
+	if (egress && tunnels.len > 0)
+		write_set(p, POLICY_TUNNELS, &tunnels, out);
 	if (egress && policy_proxy_runs(p->rows))
 		write_destinations(p, out);
 }

@@ -10,6 +10,7 @@
 #define POLICY_TO_POD   "to_pod"
 #define POLICY_FROM_POD "from_pod"
 #define POLICY_PROXIES  "proxies"  /* The set of their addresses. */
+#define POLICY_TUNNELS  "tunnels"  /* That of their nodes' tunnels, with site.has_tunnel. */
 #define POLICY_TO_PROXY "to_proxy" /* A chain that accepts packets to the ports of a proxy. */
 
 /* That of one node. */

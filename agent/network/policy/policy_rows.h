@@ -38,7 +38,8 @@ struct policy_site {
 	const struct node_rows *nodes; /* NULL = not known yet. */
 	const char *node;              /* The name of this one. */
 	struct cidr services[2];       /* The ranges of cluster IPs, IPv4 first; len 0 = none. */
-	unsigned proxy_user;           /* That of HAProxy. */
+	bool has_tunnel;     /* Services may lead to a proxy by the first address of its podCIDR. */
+	unsigned proxy_user; /* That of HAProxy. */
 };
 
 struct policy_rows {

@@ -35,10 +35,12 @@
 static const struct {
 	const char *rules, *peers; /* Field names in the API. */
 	const char *own, *peer;    /* The address to match for the pod and for its peers. */
-	const char *chain, *map;
+	const char *chain, *map, *proxies;
 } words[] = {
-	[POLICY_INGRESS] = { "ingress", "from", "daddr", "saddr", "in", POLICY_TO_POD },
-	[POLICY_EGRESS] = { "egress", "to", "saddr", "daddr", "out", POLICY_FROM_POD },
+	[POLICY_INGRESS] = { "ingress", "from", "daddr", "saddr", "in", POLICY_TO_POD,
+			     POLICY_PROXIES },
+	[POLICY_EGRESS] = { "egress", "to", "saddr", "daddr", "out", POLICY_FROM_POD,
+			    POLICY_TUNNELS },
 };
 
 struct row_list {
@@ -286,20 +288,28 @@ static bool block_has(const struct block *b, const struct ip *address)
 	       !cidr_list_has(b->holes, b->hole_count, address);
 }
 
-/* A block that admits a node, by its address or that of its tunnel, also admits its proxy. `admitted` may be NULL. */
-static void admit_proxies(struct writer *w, const struct block *b, bool *admitted)
+/* The address by which a pod's rules see the proxy, other than that of its node. */
+static const struct ip *get_proxy_address(const struct policy_proxy *p, enum policy_direction d)
 {
-	if (admitted == NULL || !spend_steps(w, w->proxies.count))
+	return d == POLICY_INGRESS ? &p->address : &p->pods.ip;
+}
+
+/* A block that admits a node, by its address or that of its tunnel, also admits its proxy. */
+static void admit_proxies(struct writer *w, const struct block *b, enum policy_direction d,
+			  bool *admitted)
+{
+	if ((d == POLICY_EGRESS && !w->rows->site.has_tunnel) || !spend_steps(w, w->proxies.count))
 		return;
 	for (size_t i = 0; i < w->proxies.count; i++) {
 		const struct policy_proxy *p = &w->proxies.items[i];
 
-		admitted[i] |= !block_has(b, &p->address) &&
+		admitted[i] |= !block_has(b, get_proxy_address(p, d)) &&
 			       (block_has(b, &p->node) || block_has(b, &p->pods.ip));
 	}
 }
 
-static void match_proxies(struct writer *w, const bool *admitted, struct matches *out)
+static void match_proxies(struct writer *w, enum policy_direction d, const bool *admitted,
+			  struct matches *out)
 {
 	scoped_buf elements = { 0 };
 	char text[IP_TEXT_MAX];
@@ -310,7 +320,8 @@ static void match_proxies(struct writer *w, const bool *admitted, struct matches
 	if (count == 0)
 		return;
 	if (count == w->proxies.count) {
-		add_match(out, arena_printf(&w->a, "%s saddr @" POLICY_PROXIES " ", w->ip));
+		add_match(out, arena_printf(&w->a, "%s %s @%s ", w->ip, words[d].peer,
+					    words[d].proxies));
 		return;
 	}
 	if (!has_room(w) || !spend_steps(w, count * ELEMENT_STEPS))
@@ -318,15 +329,16 @@ static void match_proxies(struct writer *w, const bool *admitted, struct matches
 	for (size_t i = 0; i < w->proxies.count; i++)
 		if (admitted[i])
 			buf_printf(&elements, "%s%s", separator(&elements),
-				   ip_text(&w->proxies.items[i].address, text));
-	add_match(out, arena_printf(&w->a, "%s saddr @s%zu ", w->ip,
+				   ip_text(get_proxy_address(&w->proxies.items[i], d), text));
+	add_match(out, arena_printf(&w->a, "%s %s @s%zu ", w->ip, words[d].peer,
 				    write_set(w, w->type, false, &elements)));
 }
 
 /* Blocks without exceptions share one set. `proxies`: as for admit_proxies. */
-static void match_blocks(struct writer *w, const struct value *peers, const char *side,
+static void match_blocks(struct writer *w, const struct value *peers, enum policy_direction d,
 			 bool *proxies, struct matches *out)
 {
+	const char *side = words[d].peer;
 	struct cidr *whole = arena_alloc(&w->a, (value_count(peers) + 1) * sizeof(*whole));
 	size_t whole_count = 0;
 
@@ -351,13 +363,13 @@ static void match_blocks(struct writer *w, const struct value *peers, const char
 				       network.bits == 0 ? ""
 							 : match_networks(w, side, "", &network, 1),
 				       match_networks(w, side, "!= ", holes, count)));
-		admit_proxies(w, &(struct block){ &network, holes, 1, count }, proxies);
+		admit_proxies(w, &(struct block){ &network, holes, 1, count }, d, proxies);
 	}
 	whole_count = cidr_merge(whole, whole_count);
 	if (whole_count == 0)
 		return;
 	add_match(out, whole[0].bits == 0 ? "" : match_networks(w, side, "", whole, whole_count));
-	admit_proxies(w, &(struct block){ whole, .network_count = whole_count }, proxies);
+	admit_proxies(w, &(struct block){ whole, .network_count = whole_count }, d, proxies);
 }
 
 static enum protocol read_protocol(const struct value *port)
@@ -474,18 +486,18 @@ static bool has_block(const struct value *peers)
 	return false;
 }
 
-/* Adds the matches of an ingress rule for its blocks and for the proxies. */
-static void match_other_sources(struct writer *w, const struct value *peers, bool selects_proxy,
-				struct matches *out)
+/* Adds the matches of a rule for its blocks, and for the proxies that they or `all_proxies` admit. */
+static void match_other_peers(struct writer *w, enum policy_direction d, const struct value *peers,
+			      bool all_proxies, struct matches *out)
 {
 	scoped_free bool *admitted = NULL;
 
-	if (!selects_proxy && !has_block(peers))
+	if (!all_proxies && !has_block(peers))
 		return;
 	admitted = mem_alloc(w->proxies.count + 1);
-	memset(admitted, selects_proxy, w->proxies.count);
-	match_blocks(w, peers, words[POLICY_INGRESS].peer, admitted, out);
-	match_proxies(w, admitted, out);
+	memset(admitted, all_proxies, w->proxies.count);
+	match_blocks(w, peers, d, admitted, out);
+	match_proxies(w, d, admitted, out);
 }
 
 /* Nobody can choose the port to which a Gateway's Service translates, so that of the listener counts. */
@@ -528,10 +540,7 @@ static void write_rule(struct writer *w, const struct policy_row *policy, enum p
 		add_match(&peers, "");
 	else if (pods.count > 0)
 		add_match(&peers, match_pods(w, &pods, words[d].peer));
-	if (d == POLICY_INGRESS)
-		match_other_sources(w, list, selects_proxy, &peers);
-	else
-		match_blocks(w, list, words[d].peer, NULL, &peers);
+	match_other_peers(w, d, list, d == POLICY_INGRESS && selects_proxy, &peers);
 	if (value_count(ports) == 0)
 		add_match(&allowed, "");
 	if (peers.count == 0 && !leads_to_proxy)

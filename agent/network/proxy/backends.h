@@ -12,6 +12,7 @@ struct backend {
 	uint16_t port;
 	bool local;
 	uint16_t weight;
+	const char *node; /* Borrowed from the slice; "" = none. */
 };
 struct backends {
 	struct backend *cluster, *local;

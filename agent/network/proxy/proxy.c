@@ -330,6 +330,15 @@ void proxy_set_own_addresses(struct proxy *p, struct services *s,
 			mark_changed(s, row);
 }
 
+void proxy_recheck_tunnels(const struct proxy *p, struct services *s)
+{
+	if (!p->config.masquerade_to_nodes)
+		return;
+	MAP_FOR(struct service, row, &s->services)
+		if (row->present && (row->spec->of_gateway || row->spec->of_ingress))
+			mark_changed(s, row);
+}
+
 void proxy_set_listeners(struct proxy *p, const struct map *listeners)
 {
 	p->config.listeners = listeners;

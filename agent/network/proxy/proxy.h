@@ -53,6 +53,7 @@ struct proxy_config {
 	/* Packets to other nodes' addresses bypass the tunnel of the pod network. Networks that check
 	 * sources, and a strict rp_filter, would drop them with a pod's address. */
 	bool masquerade_to_nodes;
+	const struct node_rows *nodes; /* Borrowed; needed with masquerade_to_nodes. */
 	/* Addresses of masters, nodes and pods. Services cannot use them as external addresses,
 	 * since they would take over their ports. */
 	const struct cidr *reserved;
@@ -113,6 +114,8 @@ void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_lis
 void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
 		     const char *const *own_cidrs, size_t own_count,
 		     const char *const *node_addresses, size_t address_count);
+/* Called after config.nodes or the avoided addresses have changed. */
+void proxy_recheck_tunnels(const struct proxy *p, struct services *s);
 
 /* Replaces `reserved` of the configuration, for the next step. */
 void proxy_set_reserved(struct proxy *p, struct services *s, const struct cidr *list, size_t count);

@@ -136,6 +136,7 @@ static size_t choose_endpoints(const struct services *s, const struct service *r
 			out[n++] = (struct backend){ .address = e->address,
 						     .port = p->port,
 						     .local = e->local,
+						     .node = e->node,
 						     .weight = weighted ? slice->udp_weight : 1 };
 		}
 	}

@@ -312,7 +312,7 @@ static size_t count_served_ports(const struct service_spec *spec, const struct f
 
 /* Returns the number of ports that are refused. */
 static size_t add_family(struct element_list *out, const struct services *s,
-			 const struct service *row, const struct proxy_own_addresses *own,
+			 const struct service *row, const struct proxy_config *config,
 			 uint8_t ip_len)
 {
 	const struct service_spec *spec = row->spec;
@@ -326,7 +326,7 @@ static size_t add_family(struct element_list *out, const struct services *s,
 	if (family.cluster.count == 0)
 		return 0;
 	if (spec->node_address.len != 0)
-		family.own = select_addresses(&a, own->ips, NULL, own->count, ip_len);
+		family.own = select_addresses(&a, config->own.ips, NULL, config->own.count, ip_len);
 	served = count_served_ports(spec, &family, services_count_endpoints(row, ip_len));
 	for (size_t i = 0; i < spec->port_count; i++) {
 		struct backends b = { 0 };
@@ -334,6 +334,7 @@ static size_t add_family(struct element_list *out, const struct services *s,
 		if (i < served) {
 			arena_reset(&scratch);
 			proxy_backends(s, row, &spec->ports[i], ip_len, &scratch, &b);
+			proxy_keep_pod_sources(s, row, &spec->ports[i], config, &b);
 			add_firewall(out, row, &family, &family.ingress, &spec->ports[i]);
 			if (spec->ports[i].own == OWN_PORT_SERVED)
 				add_firewall(out, row, &family, &family.own, &spec->ports[i]);
@@ -362,7 +363,7 @@ size_t proxy_service_elements(const struct services *s, const struct service *ro
 
 	if (config->external_proxy || !proxy_serves(row, config))
 		return 0;
-	refused_v4 = add_family(out, s, row, &config->own, 4);
-	refused_v6 = config->v6 ? add_family(out, s, row, &config->own, 16) : 0;
+	refused_v4 = add_family(out, s, row, config, 4);
+	refused_v6 = config->v6 ? add_family(out, s, row, config, 16) : 0;
 	return max(refused_v4, refused_v6);
 }

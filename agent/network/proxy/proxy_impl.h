@@ -114,6 +114,10 @@ void proxy_assign_addresses(struct services *s, const struct proxy_config *confi
 /* The same for `own` of their ports. host_ports: those of this node's pods, by proxy_port_key. */
 void proxy_assign_own_ports(struct services *s, const struct proxy_config *config,
 			    const struct map *host_ports);
+/* If HAProxy serves the port, replaces b->cluster by those backends that see the address of a pod. */
+void proxy_keep_pod_sources(const struct services *s, const struct service *row,
+			    const struct service_port *port, const struct proxy_config *config,
+			    struct backends *b);
 /* Appends the elements of a service, none if this node does not proxy it. The caller finishes
  * the list. Returns how many of its last ports are refused because of LIMIT_SERVICE_ENTRIES. */
 size_t proxy_service_elements(const struct services *s, const struct service *row,

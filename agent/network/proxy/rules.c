@@ -243,6 +243,7 @@ void rules_update(struct rules *r)
 void rules_update_avoided(struct rules *r)
 {
 	r->avoided_changed = true;
+	proxy_recheck_tunnels(r->proxy, r->services);
 	rules_update(r);
 }
 
@@ -265,6 +266,7 @@ void rules_set_nodes(struct rules *r, const char *const *pod_cidrs, size_t cidr_
 {
 	proxy_set_nodes(r->proxy, pod_cidrs, cidr_count, own_cidrs, own_count, node_addresses,
 			address_count);
+	proxy_recheck_tunnels(r->proxy, r->services);
 	rules_update(r);
 }
 
