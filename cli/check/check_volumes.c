@@ -28,7 +28,7 @@ static const char *find_schedule(const struct volume_check *v, const struct valu
 	VALUE_FOR(item, &v->classes)
 		if (bytes_eq(metadata_name_bytes(item), volume_class_name(claim)))
 			class = item;
-	return volume_backup_schedule(&v->check->arena, claim, class);
+	return volume_backup_expected(&v->check->arena, claim, class);
 }
 
 static const char *find_problem(const struct volume_check *v, const struct value *claim,

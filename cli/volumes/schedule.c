@@ -24,6 +24,11 @@ struct err *schedule_carry_over(const struct claim_call *c, const struct value *
 
 	TRY(get_class(c, old, &from));
 	TRY(get_class(c, claim, &to));
+	if (volume_backup_is_default(old, &from) && !volume_backup_is_default(claim, &to) &&
+	    volume_backup_schedule(c->a, claim, &to) == NULL)
+		progress("warning: the new class has no daily backups; for those, give the claim "
+			 "the "
+			 "annotation " VOLUME_BACKUP_NOTE "=" VOLUME_BACKUP_DEFAULT);
 	if (volume_backup_schedule(c->a, old, &from) == NULL)
 		return NULL;
 	if (volume_backup_is_forbidden(&to)) {
@@ -38,7 +43,8 @@ struct err *schedule_carry_over(const struct claim_call *c, const struct value *
 		value_set(c->a, metadata_annotations(claim), keys[i], *note);
 		progress("the claim takes over the annotation %s of its old class", keys[i]);
 	}
-	if (volume_backup_schedule(c->a, claim, &to) == NULL)
+	if (volume_backup_schedule(c->a, claim, &to) == NULL &&
+	    !volume_backup_is_default(claim, &to))
 		progress("warning: the new class turns the claim's backups off");
 	return NULL;
 }

@@ -6,6 +6,8 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/input/human_time.h"
+#include "api/machinery/tripod/local_path.h"
+#include "api/machinery/tripod/replicated.h"
 
 #define HOLDER_IMAGE "tripod.invalid/volume-holder"
 #define OVERDUE_S    3600 /* Beyond two intervals. */
@@ -176,6 +178,31 @@ const char *volume_backup_schedule(struct arena *a, const struct value *claim,
 	const struct value *note = volume_backup_setting(claim, class, VOLUME_BACKUP_NOTE);
 
 	return note == NULL || is_word(note, "off") ? NULL : value_cstr(a, note);
+}
+
+/* The claim of an ephemeral volume has only scratch data. */
+bool volume_backup_is_default(const struct value *claim, const struct value *class)
+{
+	return metadata_annotation(claim, VOLUME_BACKUP_NOTE) == NULL &&
+	       metadata_annotation(class, VOLUME_BACKUP_NOTE) == NULL &&
+	       (local_path_serves(class) ||
+		value_is(value_get(class, "provisioner"), REPLICATED_DRIVER)) &&
+	       !value_is(value_get(metadata_controller(claim), "kind"), "Pod");
+}
+
+/* [fields: unchecked] */
+const char *volume_backup_expected(struct arena *a, const struct value *claim,
+				   const struct value *class)
+{
+	struct value status;
+
+	if (!volume_backup_is_default(claim, class))
+		return volume_backup_schedule(a, claim, class);
+	status = volume_document_get(a, claim, VOLUME_BACKUP_STATUS_NOTE);
+	if (value_get(&status, "skipped") != NULL ||
+	    (value_get(&status, "last") == NULL && value_get(&status, "problem") == NULL))
+		return NULL;
+	return VOLUME_BACKUP_DEFAULT;
 }
 
 bool volume_backup_is_overdue(const char *schedule, int64_t age_s)

@@ -13,6 +13,7 @@
 #define VOLUME_BACKUP_KEEP_NOTE   "tripod.io/backup-keep"
 #define VOLUME_BACKUP_FREEZE_NOTE "tripod.io/backup-freeze"
 #define VOLUME_BACKUP_RETAIN_NOTE "tripod.io/backup-retain"
+#define VOLUME_BACKUP_DEFAULT     "24h"
 /* Annotations of a StorageClass, which bound those of its claims. */
 #define VOLUME_BACKUP_MIN_KEEP_NOTE   "tripod.io/backup-min-keep"
 #define VOLUME_BACKUP_MIN_AGE_NOTE    "tripod.io/backup-min-age"
@@ -63,13 +64,18 @@ bool volume_claim_continues(const struct value *claim, struct bytes uid);
 /* The name of the StorageClass of a claim or volume; empty for none. */
 struct bytes volume_class_name(const struct value *object);
 
-/* In these three, `class` is the claim's StorageClass or NULL. */
+/* In these functions, `class` is the claim's StorageClass or NULL. */
 bool volume_backup_is_forbidden(const struct value *class);
 /* The annotation `key` that applies to the claim, or NULL. */
 const struct value *volume_backup_setting(const struct value *claim, const struct value *class,
 					  const char *key);
 /* The interval that the claim asks for, which may be invalid or forbidden. NULL: none. */
 const char *volume_backup_schedule(struct arena *a, const struct value *claim,
+				   const struct value *class);
+/* Does the claim get VOLUME_BACKUP_DEFAULT, because neither it nor its built-in class has a schedule? */
+bool volume_backup_is_default(const struct value *claim, const struct value *class);
+/* The interval by which backups can be overdue: the default counts while it gives any. NULL: none. */
+const char *volume_backup_expected(struct arena *a, const struct value *claim,
 				   const struct value *class);
 bool volume_backup_is_overdue(const char *schedule, int64_t age_s);
 

@@ -21,7 +21,8 @@ struct report {
 	struct store *store;
 	struct arena *a;
 	int64_t now_s;
-	struct value classes; /* By name: those with annotations for backups. */
+	struct value classes; /* By name. */
+	bool has_class_with_schedule;
 	struct value backups, replacements, checks;
 	struct value objects; /* Of list_objects. */
 };
@@ -68,12 +69,13 @@ static void set_text(struct report *r, struct value *row, const char *key, const
 static void add_class(struct report *r, struct arena *a, const struct value *class)
 {
 	value_set(r->a, &r->classes, metadata_name(r->a, class), value_copy_deep(r->a, class));
+	r->has_class_with_schedule |= metadata_annotation(class, VOLUME_BACKUP_NOTE) != NULL;
 }
 
 static void add_claim(struct report *r, struct arena *a, const struct value *claim)
 {
 	const struct value status = volume_document_get(a, claim, VOLUME_BACKUP_STATUS_NOTE);
-	const char *schedule = volume_backup_schedule(
+	const char *schedule = volume_backup_expected(
 		a, claim, value_get_key(&r->classes, volume_class_name(claim)));
 	const char *problem = value_get_cstr(a, &status, "problem");
 	const int64_t created_s = read_time(claim, "metadata.creationTimestamp");
@@ -119,11 +121,11 @@ static void add_replacement(struct report *r, struct arena *a, const struct valu
 
 struct value volume_report_make(struct store *store, struct arena *a, int64_t now_s)
 {
-	struct report r = { store, a, now_s, value_object(), value_list(), value_list() };
+	struct report r = { store, a, now_s, value_object(), false, value_list(), value_list() };
 	struct value made = value_object();
 
-	visit_objects(&r, KEYS_STORAGE_CLASSES, VOLUME_BACKUP_NOTE, add_class);
-	visit_objects(&r, KEYS_CLAIMS, value_count(&r.classes) > 0 ? "" : "tripod.io/", add_claim);
+	visit_objects(&r, KEYS_STORAGE_CLASSES, "", add_class);
+	visit_objects(&r, KEYS_CLAIMS, r.has_class_with_schedule ? "" : "tripod.io/", add_claim);
 	visit_objects(&r, KEYS_VALIDATING_POLICIES, VOLUME_REPLACEMENT_NOTE, add_replacement);
 	value_set(a, &made, "backups", r.backups);
 	value_set(a, &made, "replacements", r.replacements);

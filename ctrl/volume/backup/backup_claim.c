@@ -17,9 +17,14 @@
 #include "ctrl/volume/backup/backups.h"
 #include "ctrl/volume/provisioner.h"
 
-#define MINUTE_MS INT64_C(60000)
-#define DAY_MS    (MINUTE_MS * 60 * 24)
-#define REMIND_MS (30 * MINUTE_MS) /* Events last for an hour. */
+#define MINUTE_MS         INT64_C(60000)
+#define DAY_MS            (MINUTE_MS * 60 * 24)
+#define REMIND_MS         (30 * MINUTE_MS) /* Events last for an hour. */
+#define DEFAULT_AGE_MS    (45 * MINUTE_MS) /* A younger claim gets no default backup. */
+#define DEFAULT_FREEZE_MS 5000
+#define DEFAULT_KEEP      "7"
+#define DEFAULT_RETAIN    "30d"
+#define DAILY_DAYS_MAX    7
 
 /* ---- annotations ---- */
 
@@ -72,18 +77,38 @@ static bool is_bound(struct bytes key)
 	       bytes_eq_str(key, VOLUME_BACKUP_MAX_RETAIN_NOTE);
 }
 
+/*
+ * Without a minimum age of its class, a claim keeps what a daily schedule of that class would keep, up to
+ * a week. Returns the least retention.
+ */
+static int64_t protect_daily_backups(const struct policy_reader *p)
+{
+	struct backup_claim alone = { 0 };
+	const struct policy_reader class = { p->a, &alone, p->storage_class };
+	const int64_t days = read_count(&class, VOLUME_BACKUP_KEEP_NOTE, DEFAULT_KEEP);
+	const int64_t retain_ms = read_duration(&class, VOLUME_BACKUP_RETAIN_NOTE, DEFAULT_RETAIN,
+						MINUTE_MS, 3650 * DAY_MS);
+
+	if (volume_note(p->storage_class, VOLUME_BACKUP_MIN_AGE_NOTE) != NULL)
+		return 0;
+	p->claim->daily_ms =
+		(alone.problem == NULL ? min(days, DAILY_DAYS_MAX) : DAILY_DAYS_MAX) * DAY_MS;
+	return alone.problem == NULL ? min(retain_ms, p->claim->daily_ms) : p->claim->daily_ms;
+}
+
 /* check_keys has made it a problem if these annotations are on the claim. */
 static void apply_bounds(const struct policy_reader *p)
 {
 	struct backup_claim *c = p->claim;
 	const int64_t keep = c->keep, retain_ms = c->retain_ms;
+	const int64_t least_ms = protect_daily_backups(p);
 	const int64_t most_ms =
 		read_duration(p, VOLUME_BACKUP_MAX_RETAIN_NOTE, "3650d", MINUTE_MS, 3650 * DAY_MS);
 
 	c->min_age_ms =
 		read_duration(p, VOLUME_BACKUP_MIN_AGE_NOTE, "off", MINUTE_MS, 3650 * DAY_MS);
 	c->keep = max(keep, read_count(p, VOLUME_BACKUP_MIN_KEEP_NOTE, "1"));
-	c->retain_ms = max(min(retain_ms, most_ms), c->min_age_ms);
+	c->retain_ms = max(min(max(retain_ms, least_ms), most_ms), c->min_age_ms);
 	c->is_bounded =
 		(c->keep != keep && volume_note(c->object, VOLUME_BACKUP_KEEP_NOTE) != NULL) ||
 		(c->retain_ms != retain_ms &&
@@ -129,10 +154,20 @@ static void read_policy(const struct policy_reader *p)
 	}
 	check_keys(p, p->storage_class);
 	check_keys(p, c->object);
-	c->interval_ms = read_duration(p, VOLUME_BACKUP_NOTE, "off", MINUTE_MS, 365 * DAY_MS);
+	c->has_default_schedule = volume_backup_is_default(c->object, p->storage_class);
+	c->interval_ms = read_duration(p, VOLUME_BACKUP_NOTE,
+				       c->has_default_schedule ? VOLUME_BACKUP_DEFAULT : "off",
+				       MINUTE_MS, 365 * DAY_MS);
+	c->is_default = c->has_default_schedule && c->request[0] == '\0';
 	c->freeze_ms = read_duration(p, VOLUME_BACKUP_FREEZE_NOTE, "off", 1000, 60 * MINUTE_MS);
-	c->retain_ms = read_duration(p, VOLUME_BACKUP_RETAIN_NOTE, "30d", MINUTE_MS, 3650 * DAY_MS);
-	c->keep = read_count(p, VOLUME_BACKUP_KEEP_NOTE, "7");
+	c->has_default_freeze = volume_backup_setting(c->object, p->storage_class,
+						      VOLUME_BACKUP_FREEZE_NOTE) == NULL;
+	/* No pause on one node makes a shared volume consistent. */
+	if (c->has_default_freeze && !backup_claim_is_shared(c))
+		c->freeze_ms = DEFAULT_FREEZE_MS;
+	c->retain_ms = read_duration(p, VOLUME_BACKUP_RETAIN_NOTE, DEFAULT_RETAIN, MINUTE_MS,
+				     3650 * DAY_MS);
+	c->keep = read_count(p, VOLUME_BACKUP_KEEP_NOTE, DEFAULT_KEEP);
 	apply_bounds(p);
 	if (c->problem != NULL)
 		c->retain_ms = 0; /* The repository keeps the last valid one. */
@@ -387,6 +422,11 @@ static void ensure_repository(struct reconcile *rc, const struct backup_claim *c
 	value_set_str(a, &state, "claim", c->row->name);
 	value_set_str(a, &state, "uid", c->row->uid);
 	value_set(a, &state, "retainMs", value_int(c->retain_ms));
+	if (c->is_default)
+		value_set(a, &state, "startMs",
+			  value_int(rc->now_ms +
+				    strtoll(arena_printf(a, "%.8s", target->new_name), NULL, 16) %
+					    BACKUP_SPREAD_MS));
 	if (target->uses_nodes)
 		value_set_str(a, &state, "store", "");
 	backup_repository_create(rc, target, name, &state);
@@ -399,6 +439,16 @@ static void remind_of_restore(struct reconcile *rc, const struct cache_row *row)
 		EVENT_WARNING, "DataUnverified",
 		"the cluster was restored without the data of volumes: " VOLUME_UNVERIFIED_ADVICE);
 	plan_again(rc->plan, REMIND_MS);
+}
+
+static bool is_too_young(struct reconcile *rc, const struct backup_claim *c)
+{
+	const int64_t left_ms = c->row->created_s * 1000 + DEFAULT_AGE_MS - rc->now_ms;
+
+	if (!c->is_default || left_ms <= 0 || left_ms > 2 * DEFAULT_AGE_MS)
+		return false;
+	plan_again(rc->plan, (uint64_t)left_ms);
+	return true;
 }
 
 static struct err *backup_claim_reconcile(struct reconcile *rc)
@@ -427,17 +477,27 @@ static struct err *backup_claim_reconcile(struct reconcile *rc)
 					(long long)c.keep,
 					human_duration_text(rc->arena, c.retain_ms)));
 	problem = c.problem;
-	if (problem == NULL && (c.interval_ms > 0 || c.request[0] != '\0')) {
+	if (problem == NULL && (c.interval_ms > 0 || c.request[0] != '\0') &&
+	    !is_too_young(rc, &c)) {
 		problem = backup_target_read(rc, &target) ?: target.refusal;
 		if (problem == NULL && !has_repository)
 			problem = check_share(rc);
 		if (problem == NULL)
 			ensure_repository(rc, &c, &target);
 	}
-	if (problem != NULL) {
+	if (problem != NULL && c.problem == NULL && c.is_default) {
+		value_set_str(rc->arena, &c.status, "skipped", problem);
+		/* The answer to a request stays. */
+		if (value_true(value_get(&c.status, "suspended"))) {
+			value_remove(&c.status, "suspended");
+			value_remove(&c.status, "problem");
+		}
+		backup_claim_save(rc, &c);
+	} else if (problem != NULL) {
 		/* The answer to a request stays, also when nothing else asks for a backup. */
 		value_set(rc->arena, &c.status, "suspended",
-			  value_bool(c.interval_ms > 0 || c.request[0] == '\0'));
+			  value_bool((c.interval_ms > 0 && !c.has_default_schedule) ||
+				     c.request[0] == '\0'));
 		backup_claim_report(rc, &c, problem);
 	} else if (value_true(value_get(&c.status, "suspended")) && c.request[0] == '\0') {
 		value_remove(&c.status, "suspended");

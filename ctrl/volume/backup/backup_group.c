@@ -9,6 +9,7 @@
 
 #define RETRY_MS     60000
 #define RETRY_MS_MAX 3600000
+#define SKIPPED_MS   3600000
 /* Before any time of a schedule. */
 #define DUE_ON_REQUEST INT64_MIN
 #define DUE_AT_ONCE    0
@@ -17,6 +18,8 @@ int64_t backup_due_ms(const struct backup_repository *r, const struct backup_cla
 {
 	const int64_t last_ms = backup_repository_number(r, "attemptMs");
 	const int64_t failures = backup_repository_number(r, "failures");
+	const int64_t skips = backup_repository_number(r, "skips");
+	const int64_t start_ms = backup_repository_number(r, "startMs");
 	int64_t pause_ms = c->interval_ms;
 
 	if (c->problem != NULL)
@@ -25,9 +28,16 @@ int64_t backup_due_ms(const struct backup_repository *r, const struct backup_cla
 		return DUE_ON_REQUEST;
 	if (c->interval_ms == 0)
 		return INT64_MAX;
+	if (last_ms <= 0 && c->is_default && start_ms <= r->rc->now_ms + BACKUP_SPREAD_MS)
+		return max(start_ms, DUE_AT_ONCE);
 	/* The backups have left the cluster with their node. */
-	if (failures == 0 && backup_list_newest(r, false) != NULL && backup_store_is_gone(r))
+	if (failures == 0 && skips == 0 && backup_list_newest(r, false) != NULL &&
+	    backup_store_is_gone(r))
 		return DUE_AT_ONCE;
+	if (skips > 0 && !c->is_default)
+		return DUE_AT_ONCE;
+	if (skips > 0)
+		pause_ms = (int64_t)backoff_after((uint64_t)skips, SKIPPED_MS, (uint64_t)pause_ms);
 	if (failures > 0)
 		pause_ms = min(pause_ms,
 			       (int64_t)backoff_after((uint64_t)failures, RETRY_MS, RETRY_MS_MAX));
@@ -176,8 +186,9 @@ void backup_group_find(const struct backup_repository *r, const struct backup_cl
 {
 	struct backup_group all = { 0 };
 
-	ASSERT(r->rc != NULL);
-	*ret = (struct backup_group){ .members = { { *r, *c } }, .count = 1 };
+	*ret = (struct backup_group){ .count = 1 };
+	ret->members[0].repository = *r;
+	ret->members[0].claim = *c;
 	ret->members[0].repository.state = value_copy(r->rc->arena, &r->state);
 	ret->members[0].claim.status = value_copy(r->rc->arena, &c->status);
 	ret->pod = all.pod = find_user(&ret->members[0]);

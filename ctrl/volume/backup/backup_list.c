@@ -13,6 +13,7 @@
 
 /* A clock that is ahead makes all backups look older than their minimum age at once. */
 #define AGED_DROPS_MAX 2
+#define DAY_S          86400
 /* The annotations of the Secret hold 256 KiB, including the list of backups. */
 #define TEMPLATE_BYTES_MAX (128 * 1024)
 #define NOTE_BYTES_MAX     ((size_t)16 * 1024)
@@ -59,6 +60,19 @@ static bool is_protected(const struct value *backup, const struct backup_claim *
 {
 	return c->min_age_ms > 0 &&
 	       condition_seconds(value_get(backup, "time")) * 1000 > now_ms - c->min_age_ms;
+}
+
+static int64_t read_day(const struct value *backup)
+{
+	return condition_seconds(value_get(backup, "time")) / DAY_S;
+}
+
+/* `before` is the previous one that is not extra, or NULL. */
+static bool is_daily(const struct value *backup, const struct value *before,
+		     const struct backup_claim *c, int64_t now_ms)
+{
+	return c->daily_ms > 0 && (before == NULL || read_day(before) != read_day(backup)) &&
+	       condition_seconds(value_get(backup, "time")) * 1000 > now_ms - c->daily_ms;
 }
 
 bool backup_list_is_full(const struct backup_repository *r, const struct backup_claim *c)
@@ -149,13 +163,17 @@ static void trim_backups(struct backup_repository *r, const struct backup_claim 
 {
 	const struct value *spared =
 		c->freeze_ms > 0 || has_problem ? backup_list_newest(r, true) : NULL;
+	const struct value *before = NULL;
 	int64_t left = (int64_t)(value_count(get_backups(r)) - count_extras(r));
 	int64_t drops = c->min_age_ms > 0 ? AGED_DROPS_MAX : left;
 	struct value kept = value_list();
 	struct arena *a = r->rc->arena;
 
 	VALUE_FOR(backup, get_backups(r)) {
-		if (is_extra(backup) || left-- <= c->keep || backup == spared ||
+		const bool is_first_of_day = is_daily(backup, before, c, r->rc->now_ms);
+
+		before = is_extra(backup) ? before : backup;
+		if (is_extra(backup) || left-- <= c->keep || backup == spared || is_first_of_day ||
 		    is_protected(backup, c, r->rc->now_ms) || drops == 0) {
 			value_append(a, &kept, *backup);
 			continue;
@@ -208,5 +226,6 @@ void backup_list_add(struct backup_repository *r, struct backup_claim *c,
 	if (c->has_class) {
 		value_set(a, &r->state, "keep", value_int(c->keep));
 		value_set(a, &r->state, "minAgeMs", value_int(c->min_age_ms));
+		value_set(a, &r->state, "dailyMs", value_int(c->daily_ms));
 	}
 }

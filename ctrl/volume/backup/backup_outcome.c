@@ -20,6 +20,11 @@ static bool is_done(const struct value *answer)
 	return value_is(value_get(answer, "state"), "done");
 }
 
+static bool is_skipped(const struct value *outcome)
+{
+	return value_true(value_get(outcome, "skipped"));
+}
+
 const char *backup_outcome_base(const struct backup_repository *r)
 {
 	return arena_printf(r->rc->arena, "%lld+%lld",
@@ -31,7 +36,7 @@ const char *backup_outcome_base(const struct backup_repository *r)
 
 static void note_store(struct backup_repository *r, const struct value *outcome)
 {
-	if (backup_store_name(r) == NULL)
+	if (backup_store_name(r) == NULL || is_skipped(outcome))
 		return;
 	if (is_done(outcome))
 		value_remove(&r->state, "storeFailures");
@@ -57,10 +62,18 @@ static void record_outcome(struct backup_repository *r, struct backup_claim *c,
 	/* An extra backup leaves the claim's own schedule as it is. */
 	if (!value_true(value_get(outcome, "extra"))) {
 		value_take(a, &r->state, outcome, "attemptMs");
-		if (is_done(outcome))
+		if (is_done(outcome) || is_skipped(outcome))
 			value_set(a, &r->state, "failures", value_int(0));
 		else
 			backup_repository_count(r, "failures");
+	}
+	if (is_skipped(outcome)) {
+		backup_repository_count(r, "skips");
+		value_set_str(a, &c->status, "skipped", message);
+		message = "";
+	} else {
+		value_remove(&r->state, "skips");
+		value_remove(&c->status, "skipped");
 	}
 	backup_repository_count(r, "recorded");
 	value_take(a, &r->state, outcome, "node");
@@ -108,6 +121,8 @@ static struct value make_outcome(const struct backup_group *g, const struct back
 			      arena_printf(a, "%.400s", value_get_cstr(a, answer, "damage")));
 	if (!is_done(answer) && value_true(value_get(answer, "unreachable")))
 		value_set(a, &outcome, "unreachable", value_bool(true));
+	if (!is_done(answer) && is_skipped(answer) && m->claim.is_default)
+		value_set(a, &outcome, "skipped", value_bool(true));
 	if (!is_done(answer))
 		return outcome;
 	value_set_str(a, &outcome, "state", "done");

@@ -47,6 +47,7 @@ static void apply_last_policy(const struct backup_repository *r, struct backup_c
 	c->keep = max(c->keep, value_integer(value_get(&r->state, "keep")));
 	c->retain_ms = max(c->retain_ms, value_integer(value_get(&r->state, "retainMs")));
 	c->min_age_ms = value_integer(value_get(&r->state, "minAgeMs"));
+	c->daily_ms = value_integer(value_get(&r->state, "dailyMs"));
 }
 
 bool backup_repository_claim(const struct backup_repository *r, struct backup_claim *ret)
@@ -295,7 +296,8 @@ static bool maintain_repository(struct backup_repository *r)
 		erase_repository(r);
 		return true;
 	}
-	if (is_abandoned(r, current)) {
+	if (is_abandoned(r, current) ||
+	    (row == NULL && value_is(value_get(&r->state, "store"), ""))) {
 		backup_remove_holder(r);
 		value_set(rc->arena, &r->state, "erasing", value_bool(true));
 		backup_repository_save(r);

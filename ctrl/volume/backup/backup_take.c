@@ -7,7 +7,9 @@
  * An unused claim gets a holder, which gives way to any other pod. A task deletes only backups that
  * have left the list before, so a lost answer never leaves a listed backup without its data.
  */
+#include "api/machinery/taints.h"
 #include "ctrl/volume/backup/backups.h"
+#include "ctrl/volume/provisioner.h"
 
 #define SIBLING_POLL_MS 2000
 
@@ -27,22 +29,41 @@ void backup_remove_holder(struct backup_repository *r)
 		plan_delete(r->rc->plan, holder, NULL);
 }
 
-static void avoid_store(const struct backup_repository *r, struct value *pod)
+/*
+ * A holder tolerates the taints of nodes that are down or being drained. On the first it could not be
+ * deleted, and would hold up its claim. On the second it would return after each eviction.
+ */
+static bool is_avoided(const struct backup_repository *r, const struct backup_claim *c,
+		       const struct cache_row *node)
 {
-	struct arena *a = r->rc->arena;
-	const char *store = backup_store_name(r);
-	struct value affinity;
+	return !node->ready || value_is(value_get(&r->state, "store"), node->name) ||
+	       (c->is_default && provisioner_mentions(node, TAINT_UNSCHEDULABLE));
+}
 
-	if (store == NULL || backup_store_is_gone(r))
+static void avoid_nodes(const struct backup_repository *r, const struct backup_claim *c,
+			struct value *pod)
+{
+	struct value rules = value_list(), *at = value_get(pod, "spec");
+	struct arena *a = r->rc->arena;
+	struct cache_cursor cursor;
+
+	for (const struct cache_row *n = cache_first(reconcile_kind(r->rc, KIND_NODE), &cursor);
+	     n != NULL; n = cache_next(&cursor)) {
+		struct value *rule;
+
+		if (!is_avoided(r, c, n))
+			continue;
+		rule = value_append(a, &rules, value_object());
+		value_set_str(a, rule, "key", "metadata.name");
+		value_set_str(a, rule, "operator", "NotIn");
+		value_append(a, value_need_list(a, rule, "values"), value_str(n->name));
+	}
+	if (value_empty(&rules))
 		return;
-	affinity = volume_document_parse(
-		a, BYTES_STR(arena_printf(
-			   a,
-			   "{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":"
-			   "{\"nodeSelectorTerms\":[{\"matchFields\":[{\"key\":\"metadata.name\","
-			   "\"operator\":\"NotIn\",\"values\":[\"%s\"]}]}]}}}",
-			   store)));
-	value_set(a, value_get(pod, "spec"), "affinity", affinity);
+	at = value_need_object(a, value_need_object(a, at, "affinity"), "nodeAffinity");
+	at = value_need_object(a, at, "requiredDuringSchedulingIgnoredDuringExecution");
+	at = value_append(a, value_need_list(a, at, "nodeSelectorTerms"), value_object());
+	value_set(a, at, "matchFields", rules);
 }
 
 /* Returns why it was refused, or NULL. */
@@ -58,7 +79,7 @@ static const char *create_holder(struct backup_repository *r, const struct backu
 				    refused->message ?: "");
 	pod = volume_holder_pod(a, r->row->name, (const struct value *[]){ c->object, NULL },
 				with_resources);
-	avoid_store(r, &pod);
+	avoid_nodes(r, c, &pod);
 	owner_refs_add(a, value_get(&pod, "metadata"), c->row, KIND_PERSISTENT_VOLUME_CLAIM);
 	plan_create(r->rc->plan, kind_resource(KIND_POD), kind_message(KIND_POD), &pod)->tag =
 		with_resources ? "holder with resources" : "holder";
@@ -85,6 +106,30 @@ static struct value describe_source(const struct backup_member *m)
 	return source;
 }
 
+static bool has_earlier_agent(const struct reconcile *rc, const struct cache_row *pod)
+{
+	const struct cache_row *node = cache_get(reconcile_kind(rc, KIND_NODE), "", pod->node);
+
+	return node != NULL && !backup_node_knows_stores(node);
+}
+
+/* An annotation of any claim overrides the default. An earlier agent would report each lapse of that. */
+static void add_freeze(struct arena *a, const struct backup_group *g, const struct cache_row *pod,
+		       struct value *task)
+{
+	bool is_default = !has_earlier_agent(g->members[0].repository.rc, pod);
+	int64_t freeze_ms = 0;
+
+	for (const struct backup_member *m = g->members; m < g->members + g->count; m++) {
+		is_default &= m->claim.has_default_freeze;
+		if (!m->claim.has_default_freeze)
+			freeze_ms = max(freeze_ms, m->claim.freeze_ms);
+	}
+	value_set(a, task, "freezeMs",
+		  value_int(is_default ? g->members[0].claim.freeze_ms : freeze_ms));
+	value_set(a, task, "mayLapse", value_bool(is_default));
+}
+
 /*
  * The ID changes with each outcome and request, so no answer is taken for that of a later attempt. It also
  * changes with each prune, which may have deleted the backup of a task that ran beside it.
@@ -94,7 +139,6 @@ static struct value make_task(struct arena *a, const struct backup_group *g,
 {
 	struct value task = describe_source(&g->members[0]), siblings = value_list();
 	const char *id = pod->uid;
-	int64_t freeze_ms = 0;
 
 	for (const struct backup_member *m = g->members; m < g->members + g->count; m++) {
 		id = arena_printf(a, "%s/%s/%s/%s", id, m->repository.row->uid,
@@ -103,7 +147,6 @@ static struct value make_task(struct arena *a, const struct backup_group *g,
 			id = arena_printf(
 				a, "%s/%lld", id,
 				(long long)backup_repository_number(&m->repository, "prunes"));
-		freeze_ms = max(freeze_ms, m->claim.freeze_ms);
 		if (m != g->members)
 			value_append(a, &siblings, describe_source(m));
 	}
@@ -111,7 +154,7 @@ static struct value make_task(struct arena *a, const struct backup_group *g,
 	value_set_str(a, &task, "action", "backup");
 	value_set_str(a, &task, "namespace", pod->ns);
 	value_set_str(a, &task, "pod", pod->uid);
-	value_set(a, &task, "freezeMs", value_int(freeze_ms));
+	add_freeze(a, g, pod, &task);
 	value_set(a, &task, "siblings", siblings);
 	return task;
 }
@@ -143,6 +186,33 @@ static void note_full_store(struct backup_group *g, const struct value *answer)
 	}
 }
 
+/* For a claim with default backups, that is no problem to report. */
+static bool skip_attempt(struct backup_repository *r, const char *why, struct value *ret)
+{
+	backup_task_fail(r, why, ret);
+	value_set(r->rc->arena, ret, "skipped", value_bool(true));
+	return true;
+}
+
+/* A single machine never had a place. A claim that has lost its place needs attention. */
+static bool fail_for_place(struct backup_repository *r, const struct backup_claim *c,
+			   struct value *ret)
+{
+	static const char why[] =
+		"the cluster has no bucket, and no other node with room for the backups";
+
+	if (backup_state_last(backup_newest_state(r->rc, c->row)) == NULL)
+		return skip_attempt(r, why, ret);
+	return backup_task_fail(r, why, ret);
+}
+
+static bool wait_for_holder(struct backup_repository *r, struct value *ret)
+{
+	static const char why[] = "no pod uses the claim, and no node can mount it now";
+
+	return backup_task_wait(r, why, ret) && skip_attempt(r, why, ret);
+}
+
 static bool advance_attempt(struct backup_group *g, struct value *ret)
 {
 	struct backup_repository *r = &g->members[0].repository;
@@ -158,9 +228,7 @@ static bool advance_attempt(struct backup_group *g, struct value *ret)
 					ret);
 	place = place_members(g, pod != NULL && !pod->deleting ? pod->node : "");
 	if (place == PLACE_NONE)
-		return backup_task_fail(
-			r, "the cluster has no bucket, and no other node with room for the backups",
-			ret);
+		return fail_for_place(r, c, ret);
 	if (place == PLACE_CHANGES) {
 		plan_again(r->rc->plan, 0); /* The write may be a sibling's. */
 		return false;
@@ -172,9 +240,14 @@ static bool advance_attempt(struct backup_group *g, struct value *ret)
 	}
 	if (g->pod != NULL || backup_pod_has_ended(pod))
 		backup_remove_holder(r);
+	if (g->pod == NULL && pod->node[0] == '\0')
+		return wait_for_holder(r, ret);
 	if (pod->node[0] == '\0' || pod->deleting || backup_pod_has_ended(pod))
 		return backup_task_wait(
 			r, arena_printf(a, "pod %s has not mounted the claim", pod->name), ret);
+	if (c->is_default && has_earlier_agent(r->rc, pod))
+		return skip_attempt(r, arena_printf(a, "node %s is not upgraded yet", pod->node),
+				    ret);
 	value_set_str(a, &r->state, "node", pod->node);
 	return backup_task_poll(r, pod->node, make_task(a, g, pod), ret);
 }

@@ -11,6 +11,9 @@
 /* An administrator: no smaller role can create pods everywhere and run tasks on nodes. */
 #define BACKUP_ACCOUNT "system:volume-backup-controller"
 
+/* The first default backups of an upgraded cluster are spread over this time. */
+#define BACKUP_SPREAD_MS (INT64_C(30) * 60 * 1000)
+
 /* ---- backup_claim.c ---- */
 
 struct backup_claim {
@@ -22,7 +25,10 @@ struct backup_claim {
 	int64_t interval_ms; /* 0: only on request. */
 	int64_t freeze_ms, retain_ms, keep;
 	int64_t min_age_ms; /* No younger backup is dropped. */
-	bool is_off;        /* By an annotation that says so. */
+	int64_t daily_ms;   /* Nor is the first one of a day, while it is younger than this. */
+	bool is_default;    /* Nobody has asked for this backup, so it may be skipped quietly. */
+	bool has_default_schedule, has_default_freeze;
+	bool is_off; /* By an annotation that says so. */
 	bool has_class;
 	bool is_bounded; /* The class overrides an annotation of the claim. */
 };

@@ -147,6 +147,7 @@ static inline void open_manager(struct cluster *c)
 	world_lead(w, 0);
 }
 
+/* The class protects no daily backups. */
 static inline void start(struct cluster *c, const char *of_claim, const char *of_class)
 {
 	struct world *w = &c->w;
@@ -158,8 +159,9 @@ static inline void start(struct cluster *c, const char *of_claim, const char *of
 		     "'status':{'conditions':[{'type':'Ready','status':'True'}]}}");
 	world_put(w,
 		  "{'apiVersion':'storage.k8s.io/"
-		  "v1','kind':'StorageClass','metadata':{'name':'s','annotations':{%s}}}",
-		  of_class);
+		  "v1','kind':'StorageClass','metadata':{'name':'s','annotations':{%s%s%s}}}",
+		  strstr(of_class, "min-age") == NULL ? "'tripod.io/backup-min-age':'off'" : "",
+		  strstr(of_class, "min-age") == NULL && of_class[0] != '\0' ? "," : "", of_class);
 	put_claim(c, "u", of_claim);
 	put_pod(c);
 	c->tasks = value_object();

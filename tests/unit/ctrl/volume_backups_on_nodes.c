@@ -261,3 +261,179 @@ TEST(volume_backups, those_in_a_bucket_that_was_removed_are_left_alone)
 	CHECK_STR(list_backups(&c, "e1"), "1");
 	world_deinit(&c.w);
 }
+
+/* ---- defaults ---- */
+
+#define LOCAL_PATH "rancher.io/local-path"
+#define DAY        (24 * HOUR)
+
+static void start_with_class(struct cluster *c, const char *of_claim, const char *provisioner,
+			     const char *of_class)
+{
+	start(c, of_claim, "");
+	use_nodes(c);
+	world_put(&c->w,
+		  "{'apiVersion':'storage.k8s.io/v1','kind':'StorageClass','provisioner':'%s',"
+		  "'metadata':{'name':'s','annotations':{%s%s'tripod.io/provisioner':'built-in'}}}",
+		  provisioner, of_class, of_class[0] != '\0' ? "," : "");
+}
+
+TEST(volume_backups, a_claim_of_a_built_in_class_is_saved_daily_from_its_first_hour)
+{
+	static const char *const rows[][4] = {
+		{ "", LOCAL_PATH, "", "11" },
+		{ "", "replicated.tripod.io", "", "11" },
+		{ "", "csi.example.com", "", "none" },
+		{ "'tripod.io/backup':'off'", LOCAL_PATH, "", "none" },
+		{ "", LOCAL_PATH, "'tripod.io/backup':'off'", "none" },
+		{ "", LOCAL_PATH, "'tripod.io/backup':'never'", "none" },
+		{ "},'ownerReferences':[{'apiVersion':'v1','kind':'Pod','name':'p','uid':'pod',"
+		  "'controller':true}],'labels':{",
+		  LOCAL_PATH, "", "none" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster c;
+
+		start_with_class(&c, rows[i][0], rows[i][1], rows[i][2]);
+		c.target.new_name = "000927c0"; /* 10 minutes. */
+		run(&c, 44 * MINUTE, DONE("1", ""));
+		CHECK_STR(list_backups(&c, "e1"), "none");
+		CHECK_STR(run(&c, 10 * MINUTE, DONE("1", "")), "");
+		run(&c, DAY + 2 * MINUTE, DONE("1", ""));
+		CHECK_STR(list_backups(&c, "e1"), rows[i][3]);
+		CHECK_STR(get_problem(&c), "");
+		world_deinit(&c.w);
+	}
+}
+
+static const char *get_expected(struct cluster *c)
+{
+	struct arena *a = &c->w.arena;
+
+	return volume_backup_expected(
+		       a, fake_client_get(&c->w.client, a, CLAIMS, "n", "c"),
+		       fake_client_get(&c->w.client, a, "storageclasses.storage.k8s.io", "", "s"))
+		       ?: "";
+}
+
+TEST(volume_backups, a_default_backup_that_cannot_be_had_is_no_problem)
+{
+	enum { ALONE, OLD_AGENT, EMPTY, TURNED_OFF, CAUSES };
+	static const char *const notes[CAUSES] = {
+		"the cluster has no bucket, and no other node with room for the backups",
+		"node a is not upgraded yet", "node a: empty", "off"
+	};
+	static const char empty[] = "{\"state\":\"failed\",\"skipped\":true,\"message\":\"empty\"}";
+
+	for (int cause = 0; cause < CAUSES; cause++) {
+		struct cluster c;
+
+		start_with_class(&c, "", LOCAL_PATH, "");
+		if (cause == ALONE) {
+			fake_client_remove(&c.w.client, "nodes", "", "b");
+			fake_client_remove(&c.w.client, "nodes", "", "c");
+		}
+		if (cause == OLD_AGENT)
+			put_node(&c, "a", NULL, "True");
+		c.target.refusal = cause == TURNED_OFF ? "off" : NULL;
+		run(&c, 3 * DAY, empty);
+		CHECK_STR(get_status(&c, "skipped"), notes[cause]);
+		CHECK_STR(get_problem(&c), "");
+		CHECK_STR(get_expected(&c), "");
+		CHECK(value_integer(get_state(&c, "u", "recorded")) < 10);
+
+		request_backup(&c);
+		run(&c, 1000, empty);
+		CHECK(get_problem(&c)[0] != '\0');
+
+		set_epoch(&c, "e1", 1, false);
+		world_change(&c.w, CLAIMS, "c", "{'metadata':{'labels':{'wakes':'it'}}}");
+		use_nodes(&c);
+		run(&c, DAY, DONE("1", ""));
+		CHECK_STR(get_status(&c, "skipped"), "");
+		CHECK_STR(get_problem(&c), "");
+		CHECK_STR(get_expected(&c), "24h");
+		world_deinit(&c.w);
+	}
+}
+
+TEST(volume_backups, a_pod_pauses_for_seconds_unless_an_annotation_says_otherwise)
+{
+	static const char *const rows[][3] = {
+		{ "", "", "5000 may lapse" },
+		{ ",'tripod.io/backup-freeze':'off'", "", "0" },
+		{ "", ",'tripod.io/backup-freeze':'off'", "0" },
+		{ "", ",'tripod.io/backup-freeze':'2s'", "2000" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster c;
+
+		start_pair(&c, arena_printf(&a, OFTEN "%s", rows[i][0]),
+			   arena_printf(&a, OFTEN "%s", rows[i][1]));
+		put_node(&c, "a", "0", "True");
+		run(&c, 10 * MINUTE, AGENT);
+		CHECK_STR(arena_printf(
+				  &a, "%d%s", (int)value_integer(value_get(&c.task, "freezeMs")),
+				  value_true(value_get(&c.task, "mayLapse")) ? " may lapse" : ""),
+			  rows[i][2]);
+		world_deinit(&c.w);
+	}
+}
+
+TEST(volume_backups, a_team_cannot_make_the_daily_backups_of_a_week_expire)
+{
+	/* Of the class; the backups after 9 days; whether they outlast their claim by 6 days. */
+	static const char *const rows[][3] = {
+		{ "", "23456788", "kept" },
+		{ "'tripod.io/backup-keep':'2'", "788", "" },
+		{ "'tripod.io/backup-retain':'1d'", "23456788", "" },
+		{ "'tripod.io/backup-min-age':'off'", "8", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster c;
+
+		start_with_class(&c, EVERY("6h", "1") ",'tripod.io/backup-retain':'1m'", LOCAL_PATH,
+				 rows[i][0]);
+		for (int day = 0; day < 9; day++)
+			run(&c, day == 0 ? DAY - HOUR : DAY,
+			    arena_printf(&c.w.arena, DONE("%d", ""), day));
+		CHECK_STR(list_backups(&c, "e1"), rows[i][1]);
+		fake_client_remove(&c.w.client, CLAIMS, "n", "c");
+		run(&c, 6 * DAY, SOUND);
+		CHECK_STR(list_backups(&c, "e1"), rows[i][2][0] != '\0' ? rows[i][1] : "none");
+		world_deinit(&c.w);
+	}
+}
+
+TEST(volume_backups, a_holder_avoids_nodes_where_it_would_be_in_the_way)
+{
+	struct cluster c;
+	const struct value *rules;
+	struct value avoided = value_object();
+	struct arena *a = &c.w.arena;
+
+	start_with_class(&c, "", LOCAL_PATH, "");
+	run(&c, HOUR, DONE("1", ""));
+	fake_client_remove(&c.w.client, "pods", "n", "p");
+	put_node(&c, "d", "0", "False");
+	world_put(&c.w, "{'apiVersion':'v1','kind':'Node','metadata':{'name':'e'},"
+			"'spec':{'unschedulable':true},"
+			"'status':{'conditions':[{'type':'Ready','status':'True'}]}}");
+	run(&c, DAY - 14 * MINUTE, SOUND);
+	rules = value_path(
+		fake_client_get(&c.w.client, a, "pods", "n", "volume-backup-u-e1"),
+		"spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution."
+		"nodeSelectorTerms");
+	VALUE_FOR(rule, value_get(value_at(rules, 0), "matchFields"))
+		value_set(a, &avoided, value_cstr(a, value_at(value_get(rule, "values"), 0)),
+			  *rule);
+	CHECK(value_count(&avoided) == 3 && value_get(&avoided, "a") == NULL);
+	run(&c, 10 * MINUTE, SOUND);
+	CHECK(fake_client_get(&c.w.client, a, "pods", "n", "volume-backup-u-e1") == NULL);
+	CHECK_STR(get_status(&c, "skipped"), "no pod uses the claim, and no node can mount it now");
+	world_deinit(&c.w);
+}
