@@ -110,7 +110,7 @@ struct err *credentials_read_file(struct arena *a, const char *path,
 	if (r->n_held == count)
 		return err_new(ERR_BAD_REQUEST,
 			       "'%s' has no certificate, and no token of a service account or "
-			       "for joining",
+			       "for joining; for the token of an identity provider, name its user",
 			       path);
 	return NULL;
 }

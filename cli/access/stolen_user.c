@@ -161,6 +161,25 @@ static struct err *require_user(struct ending *e)
 		user);
 }
 
+/* A misspelled group would hide what the thief could reach. The user may have left no trace yet. */
+static struct err *check_groups(struct ending *e)
+{
+	scoped_err struct err *unknown = NULL;
+	struct value bound;
+
+	TRY(users_list_groups(e->call->a, &e->api, &bound));
+	VALUE_FOR(group, &e->facts.groups) {
+		if (!value_list_has(&bound, value_bytes(group)))
+			return err_new(ERR_NOT_FOUND,
+				       "no binding names the group '%s': check its name and prefix",
+				       value_cstr(e->call->a, group));
+	}
+	unknown = require_user(e);
+	if (unknown != NULL)
+		progress("warning: the cluster has no trace of %s: check that name", e->facts.user);
+	return NULL;
+}
+
 /* Only the provider knows the groups, so the plan assumes the worst. */
 static struct err *assume_groups(struct ending *e)
 {
@@ -210,8 +229,8 @@ static struct err *answer_theft(struct ending *e)
 	if (e->facts.user == NULL && e->facts.own->n_credential == 0)
 		return err_new(ERR_NOT_FOUND, "'%s' has no credential of this cluster",
 			       call->arguments[0]);
-	if (e->facts.own->n_credential == 0 && value_count(&e->facts.groups) == 0)
-		TRY(assume_groups(e));
+	if (e->facts.own->n_credential == 0)
+		TRY(value_count(&e->facts.groups) > 0 ? check_groups(e) : assume_groups(e));
 	facts = e->facts;
 	plan = e->plan;
 	ending_print(e);

@@ -57,13 +57,26 @@ static void on_written(struct store_write *write, const struct store_result *res
 	w->done(w->r);
 }
 
+/* A token that somebody has only bound to a pod has a record, unlike one that a node has requested. */
+static bool is_pod(struct api_request *r, const struct user *u)
+{
+	const char *id = value_cstr(r->a, value_at(value_get(&u->extra, CREDENTIAL_ID_EXTRA), 0));
+	struct credential token = { 0 };
+
+	if (value_get(&u->extra, "authentication.kubernetes.io/pod-name") == NULL ||
+	    !bytes_has_prefix(BYTES_STR(id), BYTES_STR("JTI=")))
+		return false;
+	credential_set_token_id(&token, id + strlen("JTI="));
+	return !credential_is_known(r->server->config.store, token.id);
+}
+
 /* Pods and components ask for short tokens all day, and a record of each would cost a write. */
-static bool renews_tokens(struct arena *a, const struct user *u)
+static bool renews_tokens(struct api_request *r, const struct user *u)
 {
 	const char *ns, *name;
 
-	if (user_is_service_account(a, u->name, &ns, &name))
-		return value_get(&u->extra, "authentication.kubernetes.io/pod-name") != NULL;
+	if (user_is_service_account(r->a, u->name, &ns, &name))
+		return is_pod(r, u);
 	return !content_user_is_person(u->name);
 }
 
@@ -75,7 +88,7 @@ static bool needs_record(struct api_request *r, struct bytes text)
 
 	if (user_node_name(&r->user) != NULL)
 		return false;
-	if (!renews_tokens(r->a, r->impersonator.name != NULL ? &r->impersonator : &r->user))
+	if (!renews_tokens(r, r->impersonator.name != NULL ? &r->impersonator : &r->user))
 		return true;
 	e = token_parse(r->a, text, &token);
 	token.claims.pod.given = false;

@@ -38,8 +38,8 @@ def check_theft():
     def stolen(*words):
         return lab.run("stolen", "user", *words, "--since", "1h", "--yes")
 
-    def bind(name, kind, subject):
-        binding = {"metadata": {"name": name}, "roleRef": {"kind": "ClusterRole", "name": "edit"}, "subjects": [{"kind": kind, "name": subject}]}
+    def bind(name, kind, subject, role="edit"):
+        binding = {"metadata": {"name": name}, "roleRef": {"kind": "ClusterRole", "name": role}, "subjects": [{"kind": kind, "name": subject}]}
         check(f"theft.binds_{name}", api.code("admin", f"{cases.RBAC}/namespaces/default/rolebindings", binding), 201)
 
     def log_in(email):
@@ -51,7 +51,10 @@ def check_theft():
     made = api.json(gina, f"{account}/made/token", {})["status"]["token"]
     watch = api.send(gina, f"{account}?watch=true").getresponse()
     check("theft.knows_a_typo", "check the name" in stolen("oidc:gine@x").stderr, True)
-    check("theft.named_groups_count", "    default\n" in stolen("oidc:gina@x", "--group", "g:other", "--dry-run").stdout, False)
+    check("theft.knows_a_typo_in_a_group", "no binding names the group" in stolen("oidc:gina@x", "--group", "web").stderr, True)
+    bind("viewers", "Group", "g:other", "view")
+    plans = [stolen("oidc:gina@x", "--group", group, "--dry-run") for group in ("g:other", "g:web")]
+    check("theft.named_groups_count", [(p.returncode, "    default\n" in p.stdout) for p in plans], [(0, False), (0, True)])
     report = stolen("oidc:gina@x")
     check("theft.assumes_all_groups", [report.returncode, "    default\n" in report.stdout], [0, True])
     check("theft.ends_the_tokens", [api.code(t, "/api") for t in (gina, made, colleague)], [401, 401, 200])
