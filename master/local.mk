@@ -21,10 +21,16 @@ master_libmaster_a_SOURCES = \
 	master/backup/files.h \
 	master/backup/key.c \
 	master/backup/key.h \
+	master/backup/node_choice.c \
+	master/backup/node_choice.h \
+	master/backup/node_store.c \
+	master/backup/node_store.h \
 	master/backup/output.c \
 	master/backup/output.h \
 	master/backup/place.c \
 	master/backup/place.h \
+	master/backup/placement.c \
+	master/backup/placement.h \
 	master/backup/recorder.c \
 	master/backup/recorder.h \
 	master/backup/records.c \
@@ -234,6 +240,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/alerts.c \
 	tests/unit/master/backup_catalog.c \
 	tests/unit/master/backup_format.c \
+	tests/unit/master/backup_node_choice.c \
 	tests/unit/master/backup_renewal.c \
 	tests/unit/master/backup_s3_text.c \
 	tests/unit/master/backup_series.c \

@@ -578,7 +578,8 @@ static struct err *open_all(struct master *m, const char *config_path)
 	open_notifier(m);
 	master_names_update(m->store, &m->certificates);
 	loop_post(m->auth_loop, &m->watch_post, start_watches);
-	m->backups = backup_schedule_start(m->store, &m->vault, m->auth_loop, c, config_path);
+	m->backups = backup_schedule_start(m->store, &m->vault, m->auth_loop, c, config_path,
+					   m->certificates.tls[CERTIFICATE_AGENT]);
 	store_status_watch(m->store, m->store_loop, on_status, m);
 	/* Not on the loop of the store, whose pause would delay Raft's heartbeats. */
 	memory_trim_start(&m->memory_trim, m->auth_loop);

@@ -224,6 +224,15 @@ static struct server_review *make_review(struct agent_server *s, const char *ver
 	return r;
 }
 
+struct server_review *server_review_known(struct agent_server *s, struct err *result,
+					  server_review_fn *then, void *data)
+{
+	struct server_review *r = make_review(s, "", "", then, data);
+
+	report_later(r, result);
+	return r;
+}
+
 struct server_review *server_review_token(struct agent_server *s, struct bytes token,
 					  const char *verb, const char *subresource,
 					  server_review_fn *then, void *data)
@@ -258,16 +267,13 @@ struct server_review *server_review_begin(struct agent_server *s, struct http_ex
 					  server_review_fn *then, void *data)
 {
 	const struct tls_peer *peer = conn_peer(x->conn);
-	struct server_review *r;
 
 	if (!peer->verified)
 		return server_review_token(s, gate_find_token(http_header_get(x, "authorization")),
 					   verb, subresource, then, data);
 	if (!server_client_is_master(x))
 		return server_review_certificate(s, x->conn, verb, subresource, 0, then, data);
-	r = make_review(s, verb, subresource, then, data);
-	report_later(r, NULL);
-	return r;
+	return server_review_known(s, NULL, then, data);
 }
 
 void server_review_cancel(struct server_review *r)

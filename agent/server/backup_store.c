@@ -7,18 +7,20 @@
  *
  * An error, or the loss of the client, leads to closing from any state. All calls to the disk are jobs of
  * one thread, which begins with the first request. A transfer has at most one job, and holds two pieces
- * of its file. Its grant is checked before each job.
+ * of its file. Its grant is checked before each job. The backups of the cluster need no grant.
  */
 #include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/server/server_impl.h"
-#include "agent/storage/backups/rest.h"
+#include "agent/storage/backups/cluster.h"
 #include "api/machinery/space/disks.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/limits.h"
 #include "base/os/file.h"
+#include "edge/port/gate.h"
+#include "net/http/http_guard.h"
 
 #define PIECE_BYTES ((size_t)256 << 10)
 
@@ -35,7 +37,7 @@ struct transfer {
 	struct agent_server *server;
 	struct http_exchange *x; /* NULL: it is answered, or the client is gone. */
 	enum { OPENING, RECEIVING, PUBLISHING, SENDING, CLOSING } state;
-	bool has_job, has_whole_body, awaits_room;
+	bool is_of_cluster, has_job, has_whole_body, awaits_room;
 	struct buf received;
 	struct loop_timer idle;
 	struct loop_later release;
@@ -108,6 +110,17 @@ static struct err *begin_put(struct transfer *t, struct backup_store *store)
 	return stored_draft_begin(store->root, &t->draft) ?: check_room(t, (uint64_t)t->left);
 }
 
+static void keep_prefix(struct stored_listing *listing, const char *prefix)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < listing->count; i++) {
+		if (strncmp(listing->files[i].name, prefix, strlen(prefix)) == 0)
+			listing->files[kept++] = listing->files[i];
+	}
+	listing->count = kept;
+}
+
 static struct err *open_file(struct transfer *t, struct backup_store *store)
 {
 	struct stored_listing listing = { 0 };
@@ -116,6 +129,7 @@ static struct err *open_file(struct transfer *t, struct backup_store *store)
 	switch (t->request.verb) {
 	case REST_LIST:
 		TRY(stored_files_list(&t->arena, store->root, name, &listing));
+		keep_prefix(&listing, t->request.prefix ?: "");
 		rest_write_listing(&listing, &t->piece);
 		return NULL;
 	case REST_STAT:
@@ -295,7 +309,7 @@ static void transfer_tick(struct transfer *t)
 {
 	if (t->has_job)
 		return;
-	if (t->x != NULL && find_grant(t->server, t->x, &t->request) == NULL)
+	if (t->x != NULL && !t->is_of_cluster && find_grant(t->server, t->x, &t->request) == NULL)
 		fail_transfer(t, make_refusal());
 	if (t->x == NULL)
 		t->state = CLOSING;
@@ -402,27 +416,68 @@ static void take_thresholds(struct transfer *t, const struct space_disk *disk)
 		t->thresholds[unit] = disk->accounts[unit].threshold;
 }
 
-static struct err *admit_transfer(struct transfer *t, struct http_exchange *x)
+static struct err *admit_task(struct transfer *t, struct http_exchange *x,
+			      const struct server_target *target)
 {
-	const struct agent_server *s = t->server;
 	const struct backup_grant *grant;
-	struct server_target target;
 
-	if (!server_target_parse(&t->arena, x->path, &target))
-		return err_new(ERR_BAD_REQUEST, "the path has too many components");
-	TRY(rest_parse_request(&t->arena, x->method, target.parts + 1, target.part_count - 1,
+	TRY(rest_parse_request(&t->arena, x->method, target->parts + 1, target->part_count - 1,
 			       &t->request));
-	grant = find_grant(s, x, &t->request);
+	grant = find_grant(t->server, x, &t->request);
 	if (grant == NULL)
 		return make_refusal();
 	if (t->request.verb == REST_PUT &&
 	    (x->content_length < 0 || x->content_length > LIMIT_BACKUP_PUT_BYTES))
 		return err_new(ERR_TOO_LARGE, "a file needs a Content-Length of at most %lld",
 			       (long long)LIMIT_BACKUP_PUT_BYTES);
-	if (s->backup_store->transfers == LIMIT_BACKUP_TRANSFERS || s->closing.has_begun)
+	t->frees_room = grant->access == BACKUP_PRUNE;
+	return NULL;
+}
+
+struct err *server_backup_check_reader(struct agent_server *s, struct bytes token)
+{
+	return cluster_backups_have_reader(need_store(s)->root, token)
+		       ? NULL
+		       : err_new(ERR_UNAUTHORIZED, "Unauthorized");
+}
+
+static struct err *admit_for_cluster(struct transfer *t, struct http_exchange *x,
+				     const struct server_target *target)
+{
+	const struct bytes authorization = http_header_get(x, "authorization");
+	const bool is_master = server_client_is_master(x) &&
+			       bytes_eq_str(authorization, BACKUP_MASTER_AUTHORIZATION);
+
+	if (!is_master)
+		TRY(server_backup_check_reader(t->server, gate_find_token(authorization)));
+	TRY(cluster_backups_parse_request(&t->arena, x->method, target->parts + 1,
+					  target->part_count - 1,
+					  server_target_get(target, "sha256"),
+					  server_target_get(target, "prefix"), &t->request));
+	if (!is_master && !cluster_backups_reader_may(&t->request))
+		return err_new(ERR_FORBIDDEN,
+			       "this token may only read the backups of the cluster");
+	if (t->request.verb == REST_PUT && x->content_length < 0)
+		return err_new(ERR_BAD_REQUEST, "a file needs a Content-Length");
+	/* A download may take longer than an unknown client gets. */
+	http_claim(x, HTTP_READER_PROMPT);
+	t->is_of_cluster = true;
+	return NULL;
+}
+
+static struct err *admit_transfer(struct transfer *t, struct http_exchange *x)
+{
+	const struct agent_server *s = t->server;
+	struct server_target target;
+
+	if (!server_target_parse(&t->arena, x->path, &target))
+		return err_new(ERR_BAD_REQUEST, "the path has too many components");
+	TRY(cluster_backups_are_meant(target.parts + 1, target.part_count - 1)
+		    ? admit_for_cluster(t, x, &target)
+		    : admit_task(t, x, &target));
+	if (need_store(t->server)->transfers == LIMIT_BACKUP_TRANSFERS || s->closing.has_begun)
 		return err_new(ERR_UNAVAILABLE, "this node is busy with other backups");
 	t->left = x->content_length;
-	t->frees_room = grant->access == BACKUP_PRUNE;
 	if (s->config.disks != NULL)
 		take_thresholds(t, space_disk_of(s->config.disks, SPACE_FOR_NODE));
 	return NULL;

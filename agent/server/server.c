@@ -267,6 +267,9 @@ struct server_review *server_review_first_request(struct agent_server *s,
 					 .part_count = request->part_count } };
 	const char *subresource, *verb;
 
+	if (strcmp(request->route, BACKUP_STORE_PATH) == 0)
+		return server_review_known(
+			s, server_backup_check_reader(s, BYTES_STR(request->token)), then, data);
 	find_route(&p, request->method, &subresource, &verb);
 	err_free(p.no_route);
 	return server_review_token(s, BYTES_STR(request->token), verb, subresource, then, data);

@@ -17,7 +17,7 @@ struct agent_server {
 	struct summaries *summaries; /* summary.c */
 	struct list volume_tasks;    /* volume_task.c */
 	struct backup_queue backups;
-	struct backup_store *backup_store; /* NULL: no master has granted anything. */
+	struct backup_store *backup_store; /* NULL: nobody has asked for it. */
 	struct probe_pod *probe_pod;       /* NULL = none. */
 	size_t diagnoses;
 	struct closing closing;
@@ -59,7 +59,10 @@ struct server_review *server_review_begin(struct agent_server *s, struct http_ex
 struct server_review *server_review_token(struct agent_server *s, struct bytes token,
 					  const char *verb, const char *subresource,
 					  server_review_fn *then, void *data);
-/* The same with the permission that a request's route needs, before its connection is admitted. (server.c) */
+/* Reports a result that is known without a master, and takes it. */
+struct server_review *server_review_known(struct agent_server *s, struct err *result,
+					  server_review_fn *then, void *data);
+/* Reviews the permission that a request's route needs, before its connection is admitted. (server.c) */
 struct edge_request;
 struct server_review *server_review_first_request(struct agent_server *s,
 						  const struct edge_request *request,
@@ -98,6 +101,8 @@ bool server_is_for_backup_store(void *server, const struct http_exchange *x);
 void server_backup_store(struct agent_server *s, struct http_exchange *x);
 void server_backup_grant(struct agent_server *s, struct http_exchange *x,
 			 const struct server_target *t);
+/* UNAUTHORIZED unless the token may read the backups of the cluster. Needs no master. */
+struct err *server_backup_check_reader(struct agent_server *s, struct bytes token) MUST_CHECK;
 void server_backup_store_deinit(struct agent_server *s);
 /* volume_task.c. Its init also thaws the pods that an earlier agent has left frozen. */
 void server_volume_task(struct agent_server *s, struct http_exchange *x,

@@ -10,6 +10,11 @@ const Tripod__V1__BackupStatus *backup_status_of(const Tripod__V1__ClusterStatus
 	return c != NULL && c->self != NULL ? c->self->backup : NULL;
 }
 
+const char *backup_status_finding(const Tripod__V1__BackupStatus *b)
+{
+	return b->problem[0] == '\0' && b->node_needs_help ? b->node_problem : b->problem;
+}
+
 static const char *format_age(struct arena *a, int64_t now_ms, int64_t time_ms)
 {
 	char text[TIMESTAMP_TEXT_MAX];
@@ -30,17 +35,29 @@ const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c)
 				    format_age(a, c->time_ms, b->local_ms));
 	if (b->full_ms != 0 && b->has_s3)
 		text = arena_printf(a, "%s, in S3 %s", text, format_age(a, c->time_ms, b->s3_ms));
+	if (b->full_ms != 0 && b->node[0] != '\0')
+		text = arena_printf(a, "%s, on %s %s", text, b->node,
+				    format_age(a, c->time_ms, b->node_ms));
+	if (b->node_problem[0] != '\0')
+		text = arena_printf(a, "%s; %s", text, b->node_problem);
 	return b->problem[0] != '\0' ? arena_printf(a, "%s; %s", text, b->problem) : text;
 }
 
 /* [fields: unchecked] */
 struct value backup_status_describe(struct arena *a, const Tripod__V1__BackupStatus *b)
 {
-	struct value backup = OBJECT_OF(
-		a, { "fullMs", value_int(b->full_ms) }, { "localMs", value_int(b->local_ms) },
-		{ "outOfDate", value_bool(b->out_of_date) }, { "problem", value_str(b->problem) });
+	struct value backup = OBJECT_OF(a, { "fullMs", value_int(b->full_ms) },
+					{ "localMs", value_int(b->local_ms) },
+					{ "outOfDate", value_bool(b->out_of_date) },
+					{ "problem", value_str(backup_status_finding(b)) });
 
 	if (b->has_s3)
 		value_set(a, &backup, "s3Ms", value_int(b->s3_ms));
+	if (b->node[0] != '\0') {
+		value_set_str(a, &backup, "node", b->node);
+		value_set(a, &backup, "nodeMs", value_int(b->node_ms));
+	}
+	if (b->node_problem[0] != '\0')
+		value_set_str(a, &backup, "nodeProblem", b->node_problem);
 	return backup;
 }

@@ -12,5 +12,7 @@ const Tripod__V1__BackupStatus *backup_status_of(const Tripod__V1__ClusterStatus
 const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c);
 /* The same for `-o json`, if backups are on. */
 struct value backup_status_describe(struct arena *a, const Tripod__V1__BackupStatus *b);
+/* The problem that an administrator should hear of, or "". */
+const char *backup_status_finding(const Tripod__V1__BackupStatus *b);
 
 #endif

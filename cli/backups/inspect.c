@@ -30,6 +30,7 @@ struct inspection {
 	struct backup_call *call;
 	struct err *(*show)(struct inspection *in, const struct backup_series *s);
 	void (*begin)(struct inspection *in, const char *name); /* Of a source. */
+	bool reads_node; /* Without a SOURCE. Otherwise it is only named. */
 	const char *source_name;
 	struct listing table;
 	struct value json;
@@ -58,6 +59,28 @@ static struct err *show_source(struct inspection *in, const char *name)
 	return NULL;
 }
 
+/* A node may be down at any time, and the masters then choose another one. */
+static struct err *show_own_node(struct inspection *in)
+{
+	struct source *s = &in->call->source;
+	const char *name, *address, *url;
+	scoped_err struct err *e = NULL;
+
+	TRY(own_backups_find_node(&in->call->own, &name, &address));
+	if (name == NULL)
+		return NULL;
+	url = arena_printf(&s->arena, SOURCE_NODES "%s", address);
+	if (!in->reads_node) {
+		progress("%s has copies of these backups: tripod backup list %s", name, url);
+		return NULL;
+	}
+	e = source_open_node(s, address);
+	if (e == NULL)
+		return show_source(in, url);
+	progress("warning: the copies on %s cannot be read: %s", name, e->message);
+	return NULL;
+}
+
 static struct err *show_own(struct inspection *in)
 {
 	struct own_backups *own = &in->call->own;
@@ -73,7 +96,7 @@ static struct err *show_own(struct inspection *in)
 	TRY(err_wrap(own_backups_read(own), "it is not known whether S3 has backups too"));
 	bucket = own->settings.s3;
 	if (bucket == NULL)
-		return NULL;
+		return show_own_node(in);
 	TRY(source_open_bucket(s, bucket));
 	return show_source(in, arena_printf(&s->arena, "s3://%s/%s", bucket->name, bucket->prefix));
 }
@@ -326,7 +349,7 @@ static struct err *verify_snapshot(struct backup_call *c)
 
 struct err *backup_verify(struct backup_call *c)
 {
-	struct inspection in = { c, verify_series, choose_series };
+	struct inspection in = { c, verify_series, choose_series, .reads_node = true };
 	struct err *e;
 
 	if (c->argument != NULL && source_is_snapshot(c->argument))

@@ -143,6 +143,19 @@ struct err *own_backups_touch(struct own_backups *o)
 	return request_api(&o->master, "PATCH", SECRETS "/" BACKUP_SECRET, &patch, a, &o->secret);
 }
 
+struct err *own_backups_find_node(struct own_backups *o, const char **ret_name,
+				  const char **ret_address)
+{
+	const Tripod__V1__BackupStatus *b;
+	Tripod__V1__ClusterStatus *status;
+
+	TRY(read_status(o, &o->masters.arena, &status));
+	b = backup_status_of(status);
+	*ret_name = b != NULL && b->node_ms != 0 ? b->node : NULL;
+	*ret_address = *ret_name != NULL ? b->node_address : NULL;
+	return NULL;
+}
+
 struct err *own_backups_check_ready(struct own_backups *o)
 {
 	Tripod__V1__ClusterStatus *status;
@@ -183,6 +196,18 @@ static struct err *judge_status(const Tripod__V1__ClusterStatus *c, int64_t revi
 	return NULL;
 }
 
+static void report_backup(struct arena *a, const Tripod__V1__MemberStatus *master)
+{
+	const Tripod__V1__BackupStatus *b = master->backup;
+	const char *copy = b->has_s3 ? ", also in S3" : "";
+
+	if (b->node_problem[0] != '\0')
+		progress("warning: %s", b->node_problem);
+	else if (b->node[0] != '\0')
+		copy = arena_printf(a, ", also on %s", b->node);
+	progress("%s has written and verified a full backup%s", master->name, copy);
+}
+
 struct err *own_backups_wait(struct own_backups *o)
 {
 	const struct value *version = value_path(&o->secret, "metadata.resourceVersion");
@@ -199,8 +224,7 @@ struct err *own_backups_wait(struct own_backups *o)
 		TRY(read_status(o, &a, &status));
 		TRY(judge_status(status, revision, o->request, &done));
 		if (done)
-			progress("%s has written and verified a full backup%s", status->self->name,
-				 status->self->backup->has_s3 ? ", also in S3" : "");
+			report_backup(&a, status->self);
 	}
 	return NULL;
 }

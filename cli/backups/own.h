@@ -28,6 +28,9 @@ struct err *own_backups_read(struct own_backups *o) MUST_CHECK;
 struct err *own_backups_write(struct own_backups *o) MUST_CHECK;
 /* After own_backups_find: begins a lineage that is no copy, so that a restore prefers this cluster. */
 struct err *own_backups_make_primary(struct own_backups *o) MUST_CHECK;
+/* The node that has copies of this master's backups; both are NULL if there is none. */
+struct err *own_backups_find_node(struct own_backups *o, const char **ret_name,
+				  const char **ret_address) MUST_CHECK;
 /* UNAVAILABLE: this master has no leader, so requests to the API would only time out. */
 struct err *own_backups_check_ready(struct own_backups *o) MUST_CHECK;
 /* In place of reading and writing: only this master begins a series. */

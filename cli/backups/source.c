@@ -7,11 +7,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "cli/grammar/call.h"
+#include "daemon/client/terminal.h"
+#include "net/conn/conn.h"
 
 #define CA_BYTES_MAX ((size_t)512 * 1024)
+#define AGENT_PORT   "10250"
 
 static char *get_variable(struct arena *a, const char *name)
 {
@@ -120,8 +124,7 @@ struct err *source_read_key(struct source *s)
 
 static void close_place(struct source *s)
 {
-	s3_free(s->place.s3);
-	s->place = (struct backup_place){ 0 };
+	backup_place_close(&s->place);
 	catalog_deinit(&s->catalog);
 }
 
@@ -132,6 +135,101 @@ struct err *source_open_bucket(struct source *s, const Tripod__Backup__Bucket *b
 	return backup_place_list(&s->place, "", &s->catalog);
 }
 
+/* ---- nodes ---- */
+
+bool source_is_on_nodes(const char *name)
+{
+	return strncmp(name, SOURCE_NODES, strlen(SOURCE_NODES)) == 0;
+}
+
+static struct err *parse_node(struct arena *a, const char *text, const char **ret_address)
+{
+	struct bytes host, port;
+	struct address address;
+	scoped_err struct err *e = NULL;
+
+	if (address_split(text, &host, &port)) {
+		*ret_address = arena_address_text(a, arena_text(a, host),
+						  port.len > 0 ? arena_text(a, port) : AGENT_PORT);
+		e = address_parse(*ret_address, &address);
+		if (e == NULL && strncmp(text, "unix:", strlen("unix:")) != 0)
+			return NULL;
+	}
+	return err_new(ERR_BAD_REQUEST,
+		       "'%s' is not an IP address: give " SOURCE_NODES "ADDRESS[:PORT],...", text);
+}
+
+/* -1: there are no files. */
+static int64_t find_last_time(const struct catalog *c)
+{
+	int64_t time_ms = -1;
+
+	for (size_t i = 0; i < c->count; i++) {
+		const struct backup_series *s = &c->series[i];
+
+		if (s->unbroken > 0)
+			time_ms = max(time_ms, s->files[s->unbroken - 1].until_ms);
+	}
+	return time_ms;
+}
+
+/* Makes the node the source if it has later backups than the source has so far. */
+static struct err *try_node(struct source *s, const char *address, bool reports)
+{
+	struct source node = { 0 };
+	struct err *e = node_store_new_reader(address, &s->key, &node.place.node)
+				?: backup_place_list(&node.place, "", &node.catalog);
+	const int64_t time_ms = find_last_time(&node.catalog);
+
+	if (e == NULL && time_ms < 0)
+		e = err_new(ERR_NOT_FOUND, "the node has no backups of the cluster");
+	if (e == NULL && reports)
+		progress("%s has backups until %s", address, backup_time_text(time_ms).text);
+	if (e != NULL || time_ms <= find_last_time(&s->catalog)) {
+		close_place(&node);
+		return err_wrap(e, "%s", address);
+	}
+	close_place(s);
+	s->place = node.place;
+	s->catalog = node.catalog;
+	return NULL;
+}
+
+struct err *source_open_node(struct source *s, const char *address)
+{
+	close_place(s);
+	return source_read_key(s) ?: try_node(s, address, false);
+}
+
+/* A node that was replaced while it was down still has earlier backups, so all are asked. */
+static struct err *open_nodes(struct source *s, const char *list)
+{
+	struct value addresses = value_list();
+	struct arena *a = &s->arena;
+
+	for (char *rest = arena_strdup(a, list); rest != NULL;) {
+		const char *address = NULL;
+
+		TRY(parse_node(a, strsep(&rest, ","), &address));
+		value_append(a, &addresses, value_str(address));
+	}
+	TRY(source_read_key(s));
+	VALUE_FOR(address, &addresses) {
+		scoped_err struct err *e = try_node(s, value_cstr(a, address), true);
+
+		if (e != NULL)
+			progress("%s", e->message);
+	}
+	if (s->place.node != NULL)
+		return NULL;
+	return err_new(
+		ERR_NOT_FOUND,
+		"no backups were found: check the recovery key, and add the addresses of the "
+		"other nodes, as in " SOURCE_NODES "ADDRESS,ADDRESS");
+}
+
+/* ---- any source ---- */
+
 struct err *source_open(struct source *s, const char *name)
 {
 	Tripod__Backup__Bucket *bucket;
@@ -141,6 +239,8 @@ struct err *source_open(struct source *s, const char *name)
 	if (bucket != NULL)
 		return source_open_bucket(s, bucket);
 	close_place(s);
+	if (source_is_on_nodes(name))
+		return open_nodes(s, name + strlen(SOURCE_NODES));
 	if (stat(name, &st) != 0)
 		return err_errno(errno, "cannot open '%s'", name);
 	if (S_ISDIR(st.st_mode)) {

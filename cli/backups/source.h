@@ -6,6 +6,8 @@
 #include "master/backup/place.h"
 #include "cli/grammar/call.h"
 
+#define SOURCE_NODES "node://"
+
 struct bucket_options {
 	const char *endpoint, *region, *ca_file, *role_service;
 	bool virtual_host;
@@ -30,9 +32,11 @@ struct source {
 };
 struct source source_of_call(const struct call *call);
 struct err *source_read_key(struct source *s) MUST_CHECK;
-/* Lists a directory, one file, or s3://BUCKET/PREFIX. */
+/* Lists a directory, one file, s3://BUCKET/PREFIX, or the latest of node://ADDRESS,... */
 struct err *source_open(struct source *s, const char *name) MUST_CHECK;
 struct err *source_open_bucket(struct source *s, const Tripod__Backup__Bucket *bucket) MUST_CHECK;
+struct err *source_open_node(struct source *s, const char *address) MUST_CHECK;
+bool source_is_on_nodes(const char *name);
 /* The series that a restore reads, or the reason why it refuses. `prefix` may be NULL. */
 struct err *source_choose(const struct source *s, const char *name, const char *prefix,
 			  int64_t time_ms, const struct backup_series **ret) MUST_CHECK;

@@ -83,7 +83,7 @@ static void check_backups(struct check *c, const struct query *q)
 		}
 		if (q->masters[i].dir != NULL)
 			check_recovery_key(c);
-		good = !b->out_of_date && b->problem[0] == '\0';
+		good = !b->out_of_date && backup_status_finding(b)[0] == '\0';
 		check_add(c, good ? FINDING_OK : FINDING_WARNING, "backups",
 			  good ? "" : "see that master's log; 'tripod backup now' tries again",
 			  "%s: %s", q->masters[i].name,

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/node/preflight/preflight.h"
+#include "agent/storage/backups/files.h"
 #include "agent/storage/disk/mount.h"
 #include "agent/storage/disk/remove.h"
 #include "api/machinery/tripod/volume_tasks.h"
@@ -121,6 +122,21 @@ void agent_data_warn_of_volumes(struct installation *m)
 	}
 }
 
+/*
+ * The masters have confirmed that this machine leaves, so they have the originals. After a mere reset, these
+ * may be the last backups of the cluster.
+ */
+static struct err *remove_cluster_backups(struct installation *m)
+{
+	const char *root = installation_data(m, "agent/" BACKUP_STORE_PATH);
+
+	if (strcmp(installation_removal(m), REMOVAL_LEFT) != 0)
+		return NULL;
+	TRY(disk_remove(arena_printf(&m->arena, "%s/" BACKUP_STORE_READERS, root)));
+	TRY(disk_remove(arena_printf(&m->arena, "%s/" BACKUP_STORE_CLUSTER, root)));
+	return stored_drafts_remove(root);
+}
+
 static struct err *remove_data(struct installation *m, const char *name, bool is_requested)
 {
 	const char *path = installation_data(m, "agent/%s", name);
@@ -160,6 +176,8 @@ struct err *agent_data_remove(struct installation *m, bool delete_volumes)
 
 	if (dir == NULL && errno != ENOENT && errno != ENOTDIR)
 		return err_errno(errno, "cannot read %s", path);
+	if (dir != NULL)
+		TRY(remove_cluster_backups(m));
 	DIR_FOR(d, dir) {
 		if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
 			continue;

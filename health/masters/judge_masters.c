@@ -362,7 +362,7 @@ static void judge_backups(struct judge *j, const char *name, const struct value 
 
 	if (is_late || !value_empty(value_path(m, "backup.problem")))
 		JUDGE(j, BackupOld, WARNING, name, "backups fail or are out of date",
-		      "repair the directory or bucket; 'tripod backup now' tries again",
+		      "repair the directory, bucket or node; 'tripod backup now' tries again",
 		      judge_text(j, m, "backup.problem"), .is_effect = judge_has_error(j, "store"));
 }
 

@@ -10,6 +10,13 @@
 #include "base/os/directory.h"
 #include "master/backup/digest.h"
 
+void backup_place_close(struct backup_place *p)
+{
+	s3_free(p->s3);
+	node_store_free(p->node);
+	*p = (struct backup_place){ 0 };
+}
+
 static struct err *list_entries(DIR *d, const char *prefix, struct catalog *c)
 {
 	for (;;) {
@@ -40,7 +47,12 @@ static struct err *list_directory(const char *path, const char *prefix, struct c
 
 struct err *backup_place_list(const struct backup_place *p, const char *prefix, struct catalog *c)
 {
-	TRY(p->s3 != NULL ? s3_list(p->s3, prefix, c) : list_directory(p->dir, prefix, c));
+	if (p->s3 != NULL)
+		TRY(s3_list(p->s3, prefix, c));
+	else if (p->node != NULL)
+		TRY(node_store_list(p->node, prefix, c));
+	else
+		TRY(list_directory(p->dir, prefix, c));
 	catalog_group(c);
 	return NULL;
 }
@@ -54,14 +66,19 @@ static struct err *pour_file(const struct backup_place *p, const char *name, str
 	return fd < 0 ? err_errno(errno, "cannot open") : file_pour(fd, to);
 }
 
+static struct err *get_file(const struct backup_place *p, const char *name, struct byte_sink to)
+{
+	if (p->s3 != NULL)
+		return s3_get(p->s3, name, to);
+	return p->node != NULL ? node_store_get(p->node, name, to) : pour_file(p, name, to);
+}
+
 static struct err *read_records(const struct backup_place *p, const char *name,
 				const struct recovery_key *key, struct record_sink to)
 {
 	struct record_reader *r = record_reader_new(recovery_key_bytes(key), to);
-	struct byte_sink input = record_reader_input(r);
 
-	return record_reader_end(r, p->s3 != NULL ? s3_get(p->s3, name, input)
-						  : pour_file(p, name, input));
+	return record_reader_end(r, get_file(p, name, record_reader_input(r)));
 }
 
 struct reading {
@@ -104,12 +121,23 @@ struct err *backup_place_verify(const struct backup_place *p, const struct backu
 	return backup_place_read(p, f, key, (struct record_sink){ drop_record, NULL });
 }
 
+struct err *backup_place_put(const struct backup_place *p, const struct backup_file *f, int fd)
+{
+	const struct backup_text name = backup_file_name(f);
+
+	ASSERT(p->s3 != NULL || p->node != NULL);
+	return p->s3 != NULL ? s3_put(p->s3, name.text, fd)
+			     : node_store_put(p->node, name.text, fd);
+}
+
 struct err *backup_place_delete(const struct backup_place *p, const struct backup_file *f)
 {
 	scoped_free char *path = NULL;
 
 	if (p->s3 != NULL)
 		return s3_delete(p->s3, backup_file_name(f).text);
+	if (p->node != NULL)
+		return node_store_delete(p->node, backup_file_name(f).text);
 	path = mem_printf("%s/%s", p->dir, backup_file_name(f).text);
 	return unlink(path) == 0 ? NULL : err_errno(errno, "cannot remove '%s'", path);
 }

@@ -2,9 +2,9 @@
 /*
  * io: a round appends the same changes to up to three series, so that none waits for a full backup:
  *
- *   next --its full backup is written--> current --the next one is--> previous --S3 has current--> closed
+ *   next --its full backup is written--> current --the next one is--> previous --it is copied--> closed
  *
- * If there is a previous series already, it is the one that S3 has, and the current one closes instead.
+ * If there is a previous series already, it is the one that the target has, and the current one closes instead.
  * A series also closes when its changes were compacted; the names of the files then show the gap.
  */
 #define LOG_COMPONENT "backup"
@@ -187,8 +187,7 @@ static void end_next(struct recorder *r)
 
 static bool is_previous_needed(const struct recorder *r, const struct recorder_round *round)
 {
-	return round->settings->s3 != NULL &&
-	       !backup_is_same_series(&round->copied, &r->current.head) &&
+	return round->has_target && !backup_is_same_series(&round->copied, &r->current.head) &&
 	       r->previous.change_bytes <= backup_output_budget(r->files.config->dir) / 2;
 }
 

@@ -26,7 +26,7 @@ struct recorder {
 };
 /* Not while `full` is being written. */
 void recorder_deinit(struct recorder *r);
-/* The series by which changes reach S3 first. */
+/* The series by which changes reach the bucket or the node first. */
 const struct series *recorder_oldest(const struct recorder *r);
 
 struct recorder_round {
@@ -39,8 +39,9 @@ struct recorder_round {
 	bool sole;         /* No other master records while this one restarts. */
 	bool last;         /* Records that nothing else has changed, and begins no series. */
 	bool full_written; /* series_full_write has returned. The round clears it. */
-	bool copying;      /* A full backup is on its way to S3, so one by the interval can wait. */
-	struct backup_file copied; /* S3 has this series. */
+	bool has_target;   /* The files are copied to a bucket or a node. */
+	bool copying;      /* A full backup is on its way there, so one by the interval can wait. */
+	struct backup_file copied; /* The target has this series. */
 	struct store_idle_periods idle_periods;
 	struct database_backlog *backlog; /* The round takes it; NULL if the store is closed. */
 	const struct backup_sample *samples;

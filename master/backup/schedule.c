@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: the loop samples the store's revision once a second and starts rounds. Four tasks have a
- * thread each, so that S3 never delays the local files, and a full backup never delays changes:
+ * thread each, so that the target never delays the local files, and a full backup never delays changes:
  *
- *                 to disk     to S3
+ *                 to disk     to the target: the bucket, or else a node
  *   changes       recording   following
  *   full backups  writing     copying      their threads end when they are idle
  *
@@ -21,10 +21,12 @@
 #include "api/server/hold.h"
 #include "api/server/prefix_watch.h"
 #include "api/server/state/backup_report.h"
+#include "api/server/verbs/prefix_state.h"
 #include "base/array.h"
 #include "base/log.h"
 #include "base/progress.h"
 #include "base/os/system_clock.h"
+#include "master/backup/placement.h"
 #include "master/backup/recorder.h"
 #include "master/backup/target.h"
 #include "master/backup/upload_step.h"
@@ -37,6 +39,10 @@
 #define SAMPLES_MAX    1024
 #define LAG_MAX        1000 /* Log entries that are committed but not applied. */
 #define LAST_ROUND_MS  2000
+/* Copies to a node fail for so long, which is more than most reboots take, before another one is chosen. */
+#define REPLACE_MS     120000
+#define HELP_MS        300000 /* And for so long before that is a finding. */
+#define LEAVE_RETRY_MS 600000
 
 static const char stored_key[] = KEYS_SECRETS "kube-system/" BACKUP_SECRET;
 
@@ -55,6 +61,17 @@ struct upload_task {
 	struct uploader uploader;
 	struct upload_order order;
 	int64_t saved_ms; /* The time that order.head restores. */
+};
+
+/* How the copies to nodes fare; the loop's. */
+struct node_copies {
+	struct upload_node node;
+	uint64_t chosen_ms;
+	uint64_t failing_ms; /* Since when, also on earlier nodes; 0: they work. */
+	bool was_full, is_full;
+	bool lacks_room;   /* No node has any, and no other master has backups. */
+	uint64_t leave_ms; /* The earliest time to clear a former node. */
+	char cleared[UPLOAD_NODE_NAME_BYTES];
 };
 
 struct backup_schedule {
@@ -79,16 +96,25 @@ struct backup_schedule {
 	struct task recording;
 	struct recorder recorder;
 	struct recorder_round round;
-	bool avoids_bucket; /* In that round: the bucket is still that of the original cluster. */
-	enum { TO_NOWHERE, TO_DISK, TO_DISK_AND_S3 } destination; /* As the settings say. */
+	enum hold hold; /* In that round: the targets may still be those of the original cluster. */
+	struct placement placement;
+	struct placement_round placing;
+	struct arena nodes; /* Has placing.nodes. */
+	enum { TO_NOWHERE, TO_DISK, TO_DISK_AND_S3, TO_DISK_AND_NODE } destination;
+	struct recorded {
+		struct backup_file head;
+		int64_t full_revision, request;
+	} recorded;               /* The current series after the last round; the loop's. */
+	struct recorded complete; /* The last such series that has needed no further copy. */
 
 	struct task writing;
 	struct series_full *full; /* The recorder's, while it is written. */
 	enum { FULL_NONE, FULL_WRITING, FULL_WRITTEN, FULL_ENDING } full_state;
 
 	struct upload_task following, copying;
-	struct backup_file copied; /* The last series that S3 has got. */
+	struct backup_file copied; /* The last series that the target has got. */
 	enum upload_stage stage;   /* Of `copied`. */
+	struct node_copies copies;
 };
 
 /* ---- on the workers ---- */
@@ -108,19 +134,28 @@ static struct err *record_round(struct backup_schedule *s, const struct store_kv
 	struct recorder_round round = s->round;
 	struct backup_settings settings;
 	scoped_arena a = { 0 };
-	struct err *e;
+	struct err *e = NULL;
 
 	s->destination = max(s->destination, TO_DISK); /* Unreadable settings are a problem. */
 	TRY(read_settings(s, secret, &a, &settings));
 	TRY(recovery_key_save(s->config->pki, &settings.key));
-	if (s->avoids_bucket)
+	if (s->hold == HOLD_RESTORE)
 		settings.s3 = NULL;
-	s->destination = settings.off ? TO_NOWHERE : settings.s3 != NULL ? TO_DISK_AND_S3 : TO_DISK;
+	s->placing.has_bucket = settings.s3 != NULL;
+	if (s->hold == HOLD_NONE && !settings.off && !round.last)
+		e = placement_update(&s->placement, &s->placing);
+	if (settings.off)
+		s->destination = TO_NOWHERE;
+	else if (settings.s3 != NULL)
+		s->destination = TO_DISK_AND_S3;
+	else
+		s->destination = s->placement.current.created != 0 ? TO_DISK_AND_NODE : TO_DISK;
+	round.has_target = s->destination > TO_DISK;
 	round.settings = &settings;
 	round.settings_revision = secret->mod_revision;
 	round.backlog = round.last ? NULL : store_backlog_fetch(s->store);
 	round.last |= settings.off;
-	e = recorder_run(&s->recorder, &round);
+	e = err_keep_first(recorder_run(&s->recorder, &round), e);
 	s->round.used = round.used;
 	s->round.full_written = round.full_written;
 	return e;
@@ -132,7 +167,8 @@ static struct err *upload_round(struct upload_task *u, const struct store_kv *se
 	scoped_arena a = { 0 };
 
 	TRY(read_settings(u->schedule, secret, &a, &settings));
-	return err_wrap(uploader_run(&u->uploader, &settings, &u->order), "cannot copy to S3");
+	return err_wrap(uploader_run(&u->uploader, &settings, &u->order), "cannot copy to %s",
+			u->order.node.created != 0 ? u->order.node.name : "S3");
 }
 
 static void run_recording(struct loop_job *job)
@@ -162,15 +198,50 @@ static void run_uploading(struct loop_job *job)
 
 /* ---- on the loop ---- */
 
+static const char *find_upload_problem(const struct backup_schedule *s)
+{
+	return s->following.task.problem[0] != '\0' ? s->following.task.problem
+						    : s->copying.task.problem;
+}
+
+static void report_node(struct backup_schedule *s)
+{
+	const struct node_copies *c = &s->copies;
+	const char *problem = c->node.created != 0 ? find_upload_problem(s) : "";
+	struct backup_report *r = &s->report;
+
+	if (c->lacks_room)
+		problem =
+			"the backups lie only on this master: each node lacks room for them, or is "
+			"behind NAT; make room, or configure S3";
+	snprintf(r->node, sizeof(r->node), "%s", c->node.name);
+	snprintf(r->node_address, sizeof(r->node_address), "%s", c->node.address);
+	snprintf(r->node_problem, sizeof(r->node_problem), "%s", problem);
+	r->node_needs_help =
+		problem[0] != '\0' &&
+		(c->lacks_room || c->is_full ||
+		 (c->failing_ms != 0 && loop_now_ms(s->loop) >= c->failing_ms + HELP_MS));
+}
+
+/* A full backup counts when the target has it. Nobody has asked for a node, so a failing one delays none. */
 static void publish_report(struct backup_schedule *s)
 {
-	const struct task *t = s->recording.problem[0] != '\0' ? &s->recording : &s->following.task;
+	struct backup_report *r = &s->report;
+	const char *problem = s->recording.problem;
+	const struct recorded *counted;
 
-	if (t->problem[0] == '\0')
-		t = &s->copying.task;
-	s->report.on = s->state == SCHEDULE_ON;
-	snprintf(s->report.problem, sizeof(s->report.problem), "%s", t->problem);
-	backup_report_set(&s->report);
+	report_node(s);
+	if (problem[0] == '\0' && s->copies.node.created == 0)
+		problem = find_upload_problem(s);
+	if (backup_is_same_series(&s->copied, &s->recorded.head) ||
+	    (!r->has_s3 && s->copies.node.created == 0))
+		s->complete = s->recorded;
+	counted = r->node_problem[0] != '\0' ? &s->recorded : &s->complete;
+	r->full_revision = counted->full_revision;
+	r->full_request = counted->request;
+	r->on = s->state == SCHEDULE_ON;
+	snprintf(r->problem, sizeof(r->problem), "%s", problem);
+	backup_report_set(r);
 }
 
 static void check_stopped(struct backup_schedule *s)
@@ -237,20 +308,68 @@ static void on_written(struct loop_job *job)
 		hurry_round(s);
 }
 
+/* As end_task. The result of a node that was replaced meanwhile does not count. */
+static bool end_upload(struct backup_schedule *s, struct upload_task *u)
+{
+	const bool is_current = u->order.node.created == s->copies.node.created;
+	const bool failed = u->task.error != NULL,
+		   is_full = failed && u->task.error->code == ERR_NO_SPACE;
+	struct node_copies *c = &s->copies;
+
+	if (!is_current) {
+		err_free(u->task.error);
+		u->task.error = NULL;
+	}
+	if (!end_task(s, &u->task, ""))
+		return false;
+	if (!is_current) {
+		hurry_round(s);
+	} else if (failed && c->node.created != 0) {
+		c->failing_ms = c->failing_ms ?: loop_now_ms(s->loop);
+		c->is_full = is_full;
+		c->was_full |= is_full;
+	} else if (u->order.reached && find_upload_problem(s)[0] == '\0') {
+		c->failing_ms = 0;
+	}
+	return is_current;
+}
+
+static int64_t *find_copy_time(struct backup_schedule *s, const struct upload_task *u)
+{
+	return u->order.node.created != 0 ? &s->report.node_ms : &s->report.s3_ms;
+}
+
+/* The backups are safe elsewhere, so a failure is no problem of theirs. */
+static void on_left(struct loop_job *job)
+{
+	struct backup_schedule *s = container_of(job, struct backup_schedule, copying.task.job);
+	struct upload_task *u = &s->copying;
+
+	if (u->task.error == NULL) {
+		strcpy(s->copies.cleared, u->order.node.name);
+	} else {
+		log_warn("earlier copies of backups stay on a node", LOG_ERR(u->task.error));
+		s->copies.leave_ms = loop_now_ms(s->loop) + LEAVE_RETRY_MS;
+	}
+	err_free(u->task.error);
+	u->task.error = NULL;
+	end_task(s, &u->task, "");
+}
+
 static void on_followed(struct loop_job *job)
 {
 	struct backup_schedule *s = container_of(job, struct backup_schedule, following.task.job);
 	struct upload_task *u = &s->following;
 
-	if (!end_task(s, &u->task, ""))
+	if (!end_upload(s, u))
 		return;
 	if (u->order.reached) {
-		s->report.s3_ms = u->saved_ms;
+		*find_copy_time(s, u) = u->saved_ms;
 		if (s->report.local_ms > u->saved_ms + ROUND_MS / 2 &&
 		    s->recording.problem[0] == '\0')
 			hurry_round(s); /* It was busy after the last one. */
 	} else if (u->task.problem[0] != '\0') {
-		/* The bucket may return without its files. */
+		/* The target may return without its files. */
 		s->stage = UPLOAD_STAGE_SERIES;
 	} else if (backup_is_same_series(&u->order.head, &s->copied)) {
 		s->copied = (struct backup_file){ 0 };
@@ -263,14 +382,14 @@ static void on_copied(struct loop_job *job)
 	struct backup_schedule *s = container_of(job, struct backup_schedule, copying.task.job);
 	struct upload_task *u = &s->copying;
 
-	if (!end_task(s, &u->task, ""))
+	if (!end_upload(s, u))
 		return;
 	if (u->order.reached && u->order.goal == UPLOAD_BACKLOG) {
 		s->stage = UPLOAD_STAGE_COMPLETE;
 	} else if (u->order.reached) {
 		s->copied = u->order.head;
 		s->stage = UPLOAD_STAGE_SERIES;
-		s->report.s3_ms = max(s->report.s3_ms, u->saved_ms);
+		*find_copy_time(s, u) = max(*find_copy_time(s, u), u->saved_ms);
 		hurry_round(s);
 	}
 	publish_report(s);
@@ -282,9 +401,14 @@ static bool plan_upload(struct upload_task *u, enum upload_goal goal, const stru
 	const struct backup_schedule *s = u->schedule;
 	struct store_status st;
 
-	if (s->destination != TO_DISK_AND_S3 || u->task.busy || of->state != SERIES_OPEN)
+	if (s->destination <= TO_DISK || u->task.busy || of->state != SERIES_OPEN)
 		return false;
 	u->order = (struct upload_order){ goal, of->head, s->secret->mod_revision };
+	if (goal == UPLOAD_LEAVE)
+		u->order.node = s->placement.to_clear;
+	else if (s->destination == TO_DISK_AND_NODE)
+		u->order.node = s->placement.current;
+	u->order.is_short_of_room = s->copies.was_full;
 	u->saved_ms = of->saved.time_ms;
 	if (goal != UPLOAD_BACKLOG)
 		return true;
@@ -304,13 +428,17 @@ static void begin_uploads(struct backup_schedule *s)
 									   : UPLOAD_STAGE_NOTHING,
 		.has_previous = oldest != current,
 		.is_outdated = current->settings_revision != s->secret->mod_revision,
+		.has_former = s->placement.to_clear.created != 0 && s->copies.cleared[0] == '\0' &&
+			      loop_now_ms(s->loop) >= s->copies.leave_ms,
 	});
 
 	if (plan.changes && plan_upload(&s->following, UPLOAD_CHANGES, oldest))
-		begin_task(s, &s->following.task, "backup-s3", run_uploading, on_followed);
+		begin_task(s, &s->following.task, "backup-copy", run_uploading, on_followed);
 	if ((plan.series || plan.backlog) &&
 	    plan_upload(&s->copying, plan.backlog ? UPLOAD_BACKLOG : UPLOAD_SERIES, current))
-		begin_task(s, &s->copying.task, "backup-s3-full", run_uploading, on_copied);
+		begin_task(s, &s->copying.task, "backup-copy-all", run_uploading, on_copied);
+	if (plan.leave && plan_upload(&s->copying, UPLOAD_LEAVE, current))
+		begin_task(s, &s->copying.task, "backup-copy-all", run_uploading, on_left);
 }
 
 static void turn_off(struct backup_schedule *s)
@@ -342,6 +470,28 @@ static void follow_full(struct backup_schedule *s)
 	begin_task(s, &s->writing, "backup-full", run_writing, on_written);
 }
 
+static void follow_placement(struct backup_schedule *s)
+{
+	const struct upload_node *node = &s->placement.current;
+	struct node_copies *c = &s->copies;
+
+	for (size_t i = 0; i < s->placing.count; i++)
+		store_kv_unref(s->placing.nodes[i]);
+	s->placing.count = 0;
+	arena_reset(&s->nodes);
+	if (node->created != c->node.created) {
+		c->chosen_ms = loop_now_ms(s->loop);
+		c->was_full = c->is_full = false;
+		s->copied = (struct backup_file){ 0 };
+		s->report.node_ms = 0;
+		s->following.task.problem[0] = s->copying.task.problem[0] = '\0';
+	}
+	if (node->created == 0)
+		c->failing_ms = 0;
+	c->node = *node;
+	c->lacks_room = s->placement.lacks_room && s->round.sole;
+}
+
 static void on_recorded(struct loop_job *job)
 {
 	struct backup_schedule *s = container_of(job, struct backup_schedule, recording.job);
@@ -352,6 +502,7 @@ static void on_recorded(struct loop_job *job)
 	s->sample_count -= s->round.used;
 	memmove(s->samples, s->samples + s->round.used, s->sample_count * sizeof(*s->samples));
 	follow_full(s);
+	follow_placement(s);
 	if (!end_task(s, &s->recording,
 		      current->settings_revision == s->report.settings_revision
 			      ? find_omission(&current->files)
@@ -364,10 +515,7 @@ static void on_recorded(struct loop_job *job)
 		  current->request != s->report.request))
 		s->round_ms = 0; /* The database was not far enough yet. */
 	s->report.full_ms = current->head.start_ms;
-	if (s->destination != TO_DISK_AND_S3 || backup_is_same_series(&s->copied, &current->head)) {
-		s->report.full_revision = current->full_revision;
-		s->report.full_request = current->request;
-	}
+	s->recorded = (struct recorded){ current->head, current->full_revision, current->request };
 	s->report.local_ms = current->saved.time_ms;
 	s->report.has_s3 = s->destination == TO_DISK_AND_S3;
 	publish_report(s);
@@ -397,6 +545,23 @@ static void take_sample(struct backup_schedule *s, const struct store_status *st
 	s->samples[s->sample_count++] = (struct backup_sample){ s->sampled_ms, revision };
 }
 
+static void prepare_placing(struct backup_schedule *s, const struct store_status *st)
+{
+	struct node_copies *c = &s->copies;
+	struct store_range_result nodes = { 0 };
+
+	prefix_range(s->store, &s->nodes, KEYS_NODES, &nodes);
+	s->placing = (struct placement_round){
+		.nodes = nodes.kvs,
+		.count = nodes.kv_count,
+		.status = *st,
+		.has_failed = c->failing_ms != 0 &&
+			      loop_now_ms(s->loop) >= max(c->failing_ms, c->chosen_ms) + REPLACE_MS,
+	};
+	strcpy(s->placing.cleared, c->cleared);
+	c->cleared[0] = '\0';
+}
+
 static void begin_round(struct backup_schedule *s, const struct store_status *st)
 {
 	size_t bytes = s->sample_count * sizeof(*s->samples);
@@ -414,7 +579,8 @@ static void begin_round(struct backup_schedule *s, const struct store_status *st
 					 .idle_periods = s->idle_periods,
 					 .samples = memcpy(mem_alloc(bytes), s->samples, bytes),
 					 .count = s->sample_count };
-	s->avoids_bucket = hold_read(s->store) == HOLD_RESTORE;
+	s->hold = hold_read(s->store);
+	prepare_placing(s, st);
 	if (s->round.full_written)
 		s->full_state = FULL_ENDING;
 	s->round_ms = loop_now_ms(s->loop) + ROUND_MS;
@@ -503,7 +669,7 @@ static void on_stop(struct loop_post *post)
 
 struct backup_schedule *backup_schedule_start(struct store *store, struct vault *vault,
 					      struct loop *loop, const struct config *config,
-					      const char *config_path)
+					      const char *config_path, struct tls *agents)
 {
 	struct backup_schedule *s = NEW(struct backup_schedule);
 
@@ -515,7 +681,9 @@ struct backup_schedule *backup_schedule_start(struct store *store, struct vault 
 					 .vault = vault,
 					 .deadline_ms = &s->deadline_ms };
 	s->following = s->copying =
-		(struct upload_task){ .schedule = s, .uploader = { config->dir, &s->deadline_ms } };
+		(struct upload_task){ .schedule = s,
+				      .uploader = { config->dir, &s->deadline_ms, agents } };
+	s->placement.data_dir = config->dir;
 	sem_init(&s->stopped, 0, 0);
 	loop_timer_init(&s->timer, loop, on_second);
 	loop_post(loop, &s->start, on_start);
@@ -567,6 +735,7 @@ void backup_schedule_end(struct backup_schedule *s)
 	end_idle_thread(&s->following.task);
 	end_idle_thread(&s->copying.task);
 	store_kv_unref(s->secret);
+	arena_deinit(&s->nodes);
 	sem_destroy(&s->stopped);
 	free(s->samples);
 	free(s);

@@ -41,7 +41,7 @@ static struct err *copy_file(struct upload *x, const struct backup_file *f)
 
 	if (fd < 0)
 		return err_errno(errno, "cannot open '%s'", path);
-	e = s3_put(x->remote.s3, name.text, fd);
+	e = backup_place_put(&x->remote, f, fd);
 	x->spent_ms += system_monotonic_ms() - begun_ms;
 	if (e != NULL)
 		x->uploader->unverified = *f;
@@ -127,11 +127,12 @@ static struct err *list_series(struct upload *x)
 		       x->local.dir);
 }
 
-/* How many files of the series the bucket is known to have. */
+/* How many files of the series the target is known to have. */
 static size_t count_known(const struct uploader *u, const struct upload_order *o)
 {
 	bool follows = o->goal == UPLOAD_CHANGES && u->last.reached &&
 		       u->last.settings_revision == o->settings_revision &&
+		       u->last.node.created == o->node.created &&
 		       backup_is_same_series(&u->last.head, &o->head);
 
 	return follows ? (size_t)u->last.head.number + 1 : 0;
@@ -162,7 +163,10 @@ static struct err *copy_changes(struct upload *x)
 static struct err *copy_series(struct upload *x)
 {
 	size_t copied = 0;
+	bool has_other_keys;
 
+	if (x->remote.node != NULL)
+		TRY(node_store_admit_key(x->remote.node, &x->settings->key, &has_other_keys));
 	TRY(list_remote(x, backup_series_name(&x->order->head).text));
 	for (int pass = 0; pass < PASSES; pass++) {
 		TRY(list_series(x));
@@ -217,27 +221,94 @@ static struct err *delete_former(struct upload *x, const struct backup_retention
 	return NULL;
 }
 
+/* An earlier recovery key may have leaked, so its token ends with the last series that may need it. */
+static struct err *dismiss_earlier_keys(struct upload *x)
+{
+	const struct recovery_key *key = &x->settings->key;
+	bool has_others;
+
+	TRY(node_store_admit_key(x->remote.node, key, &has_others));
+	if (!has_others)
+		return NULL;
+	TRY(list_remote(x, ""));
+	for (size_t i = 0; i < x->there.count; i++) {
+		scoped_err struct err *unproven =
+			backup_place_check_key(&x->remote, x->there.series[i].files, key);
+
+		if (unproven != NULL)
+			return NULL;
+	}
+	return node_store_dismiss_other_keys(x->remote.node, key);
+}
+
 static struct err *work_off_backlog(struct upload *x)
 {
 	const struct backup_file *head = &x->order->head;
 	const struct backup_retention r = { x->settings->keep, x->settings->interval_ms, INT64_MAX,
 					    head };
 	struct backup_text own = backup_member_name(head->member);
+	const bool deletes = x->remote.node != NULL || !x->settings->s3->no_delete;
 
 	TRY(list_remote(x, own.text));
 	TRY(backup_place_list(&x->local, own.text, &x->here));
-	for (size_t i = 0; i < x->here.count; i++) {
+	for (size_t i = 0; i < x->here.count && !x->order->is_short_of_room; i++) {
 		const struct backup_series *s = &x->here.series[i];
 
 		if (!backup_is_same_series(s->files, head) && !catalog_has_diverged(&x->there, s))
 			TRY(copy_missing(x, s, 0, s->unbroken));
 	}
-	if (has_time(x) && !x->settings->s3->no_delete)
+	if (has_time(x) && deletes)
 		TRY(delete_own(x, &r));
-	if (has_time(x) && !x->settings->s3->no_delete)
+	if (has_time(x) && deletes)
 		TRY(delete_former(x, &r));
+	if (has_time(x) && x->remote.node != NULL)
+		TRY(dismiss_earlier_keys(x));
 	x->order->reached = has_time(x);
 	return NULL;
+}
+
+/* ---- nodes ---- */
+
+static struct err *leave_node(struct upload *x)
+{
+	TRY(list_remote(x, backup_member_name(x->order->head.member).text));
+	for (size_t i = 0; i < x->there.count; i++)
+		TRY(delete_series(x, &x->there.series[i]));
+	x->order->reached = true;
+	return NULL;
+}
+
+/* Series expire only after a newer one was copied, so a full node would keep the oldest for ever. */
+static struct err *make_room(struct upload *x)
+{
+	const struct catalog *c = &x->there;
+
+	TRY(list_remote(x, backup_member_name(x->order->head.member).text));
+	if (c->count == 0 || backup_is_same_series(c->series->files, &x->order->head))
+		return NULL;
+	for (size_t i = 1; i < c->count; i++) {
+		if (c->series[i].unbroken > 0 &&
+		    c->series[i].files[c->series[i].unbroken - 1].until_ms >=
+			    c->series->last->until_ms)
+			return delete_series(x, c->series);
+	}
+	return NULL;
+}
+
+/* ---- orders ---- */
+
+static struct err *pursue_goal(struct upload *x)
+{
+	struct err *e;
+
+	if (x->order->goal == UPLOAD_BACKLOG)
+		return work_off_backlog(x);
+	if (x->order->goal == UPLOAD_LEAVE)
+		return leave_node(x);
+	e = x->order->goal == UPLOAD_SERIES ? copy_series(x) : copy_changes(x);
+	if (e != NULL && e->code == ERR_NO_SPACE && x->remote.node != NULL)
+		return err_keep_first(e, make_room(x));
+	return e;
 }
 
 struct err *uploader_run(struct uploader *u, const struct backup_settings *settings,
@@ -250,13 +321,12 @@ struct err *uploader_run(struct uploader *u, const struct backup_settings *setti
 	order->reached = count_known(u, order) > order->head.number;
 	if (order->reached)
 		return NULL;
-	TRY(s3_new(settings->s3, u->deadline_ms, &x.remote.s3));
-	if (order->goal == UPLOAD_BACKLOG)
-		e = work_off_backlog(&x);
-	else
-		e = order->goal == UPLOAD_SERIES ? copy_series(&x) : copy_changes(&x);
+	TRY(order->node.created != 0
+		    ? node_store_new(order->node.address, u->tls, u->deadline_ms, &x.remote.node)
+		    : s3_new(settings->s3, u->deadline_ms, &x.remote.s3));
+	e = pursue_goal(&x);
 	u->last = *order;
-	s3_free(x.remote.s3);
+	backup_place_close(&x.remote);
 	catalog_deinit(&x.here);
 	catalog_deinit(&x.there);
 	return e;

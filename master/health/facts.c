@@ -131,7 +131,8 @@ static void describe_backups(struct arena *a, struct value *member)
 		value_set(a, member, "backup",
 			  OBJECT_OF(a, { "outOfDate", value_bool(r.out_of_date) },
 				    { "localMs", value_int(r.local_ms) },
-				    { "problem", value_str(arena_strdup(a, r.problem)) }));
+				    { "problem",
+				      value_str(arena_strdup(a, backup_report_finding(&r))) }));
 }
 
 static void describe_crashes(struct arena *a, struct value *member)

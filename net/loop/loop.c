@@ -246,13 +246,16 @@ static void real_run(struct loop *loop)
 {
 	struct loop_real *r = real_of(loop);
 	bool was_running = atomic_exchange(&r->running, true);
+	/* A job of a worker may run a loop, and the watchdog must still wake that worker afterwards. */
+	void (*const wake)(void *data) = progress_self()->wake;
+	void *const wake_data = progress_self()->wake_data;
 
 	ASSERT(!was_running);
 	ASSERT(current_loop == NULL);
 	current_loop = loop;
 	progress_set_wake(wake_loop, r);
 	uv_run(&r->uv, UV_RUN_DEFAULT);
-	progress_set_wake(NULL, NULL);
+	progress_set_wake(wake, wake_data);
 	/* Completes the turn in which the loop was stopped. */
 	while (loop_laters_run(loop))
 		;

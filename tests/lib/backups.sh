@@ -29,3 +29,16 @@ destroy() { # MASTER...: all at the same moment, with their disks
 		machine "$m" reset --yes >/dev/null
 	done
 }
+copies_on() { # NODE [PATTERN]: the names of the cluster's backup files there
+	find "$DIR/$1/data/agent/backups/cluster" -name "${2:-*.*}" -type f -printf '%f\n' 2>/dev/null | sort
+}
+has_all_copies() { # NODE: of the backups of master 1
+	finds_nothing grep -vxFf <(copies_on "$1") <(ls "$DIR/1/data/master/backups")
+}
+stop_agent() { # NODE
+	end_processes KILL "$(cat "$DIR/$1/data/run/agent.pid")"
+}
+start_stopped_agent() ( # NODE: also if no master runs
+	nsenter --net="/run/netns/$TAG-$1" "$BUILD/tripod" agent --config "$DIR/$1/etc/agent.json" >>"$DIR/$1/data/log/agent.log" 2>&1 </dev/null &
+	echo $! >"$DIR/$1/data/run/agent.pid"
+)

@@ -1,6 +1,8 @@
 # agent/storage/backups: the backups that a node stores for other machines.
 noinst_LIBRARIES += agent/storage/backups/libbackups.a
 agent_storage_backups_libbackups_a_SOURCES = \
+	agent/storage/backups/cluster.c \
+	agent/storage/backups/cluster.h \
 	agent/storage/backups/files.c \
 	agent/storage/backups/files.h \
 	agent/storage/backups/rest.c \

@@ -30,7 +30,7 @@ static size_t find_word(const char *const *words, size_t count, const char *word
 
 /* ---- requests ---- */
 
-static struct err *parse_file_verb(const char *method, struct rest_request *r)
+struct err *rest_parse_file_verb(const char *method, struct rest_request *r)
 {
 	static const char *const methods[] = { "HEAD", "GET", "POST", "DELETE" };
 	static const enum rest_verb verbs[] = { REST_STAT, REST_GET, REST_PUT, REST_DELETE };
@@ -62,7 +62,7 @@ struct err *rest_parse_request(struct arena *a, const char *method, const char *
 	ret->type = (enum rest_type)type;
 	ret->name = arena_printf(a, "%s/%s", folder, parts[2]);
 	if (type == REST_CONFIG)
-		return count == 3 ? parse_file_verb(method, ret) : &unknown;
+		return count == 3 ? rest_parse_file_verb(method, ret) : &unknown;
 	ret->verb = REST_LIST;
 	if (count == 3)
 		return strcmp(method, "GET") == 0 ? NULL : &unknown;
@@ -74,7 +74,7 @@ struct err *rest_parse_request(struct arena *a, const char *method, const char *
 	/* restic tries only 20 keys, so further ones would hide the real one. */
 	if (type == REST_KEYS)
 		ret->unless = arena_printf(a, "%s/config", folder);
-	return parse_file_verb(method, ret);
+	return rest_parse_file_verb(method, ret);
 }
 
 /* -1: the text does not begin with one. */

@@ -18,7 +18,9 @@ struct rest_request {
 	const char *name;   /* In the store, with the layout of a local restic repository. */
 	const char *sha256; /* Of the file's content; NULL = any. */
 	const char *unless; /* A put is forbidden once this file exists; NULL = none. */
+	const char *prefix; /* Of the names in a list; NULL = any. */
 };
+struct err *rest_parse_file_verb(const char *method, struct rest_request *r) MUST_CHECK;
 /* `parts` are the components of the path after BACKUP_STORE_PATH. */
 struct err *rest_parse_request(struct arena *a, const char *method, const char *const *parts,
 			       size_t count, struct rest_request *ret) MUST_CHECK;

@@ -94,6 +94,12 @@ void volume_document_set(struct arena *a, struct value *object, const char *note
 #define BACKUP_STORE_VOLUMES "volumes"      /* The folder of the restic repositories there. */
 #define BACKUP_GRANT_PATH    "backupGrants" /* On the port. */
 
+/* The folders with the backups of the cluster, and with the hashes of the tokens that may read them. */
+#define BACKUP_STORE_CLUSTER "cluster"
+#define BACKUP_STORE_READERS "cluster-readers"
+/* The header Authorization of a master that asks for those. nodes/proxy does not pass that header on. */
+#define BACKUP_MASTER_AUTHORIZATION "Master"
+
 #define BACKUP_REPOSITORY_NAME_MAX 64
 
 enum backup_access {

@@ -43,7 +43,7 @@ static void add_backups(struct buf *out)
 	if (!r.on)
 		return;
 	buf_add_str(out, "\"backup\":{");
-	add_text(out, "problem", r.problem);
+	add_text(out, "problem", backup_report_finding(&r));
 	if (r.has_s3)
 		buf_printf(out, "\"s3\":%lld,", (long long)r.s3_ms);
 	buf_printf(out, "\"full\":%lld,\"local\":%lld,\"outOfDate\":%s},", (long long)r.full_ms,

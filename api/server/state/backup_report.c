@@ -32,21 +32,32 @@ int64_t backup_request_last(void)
 	return requests;
 }
 
+/* A file's name need not be UTF-8, as protobuf requires. */
+static void make_printable(char *text)
+{
+	for (char *at = text; *at != '\0'; at++) {
+		if (*at < ' ' || *at > '~')
+			*at = '?';
+	}
+}
+
+const char *backup_report_finding(const struct backup_report *r)
+{
+	return r->problem[0] == '\0' && r->node_needs_help ? r->node_problem : r->problem;
+}
+
 void backup_report_set(const struct backup_report *r)
 {
 	pthread_mutex_lock(&lock);
 	report = *r;
-	for (char *at = report.problem; *at != '\0'; at++) {
-		if (*at < ' ' ||
-		    *at > '~') /* A file's name need not be UTF-8, as protobuf requires. */
-			*at = '?';
-	}
+	make_printable(report.problem);
+	make_printable(report.node_problem);
 	pthread_mutex_unlock(&lock);
 	metric_set(&full_time, r->full_ms / 1000);
 	metric_set(&local_time, r->on ? r->local_ms / 1000 : 0);
 	if (r->has_s3 || s3_time.used) /* The time of a former bucket must not look overdue. */
 		metric_set(&s3_time, r->has_s3 ? r->s3_ms / 1000 : 0);
-	metric_set(&failing, r->problem[0] != '\0');
+	metric_set(&failing, backup_report_finding(r)[0] != '\0');
 }
 
 struct backup_report backup_report_get(int64_t now_ms)

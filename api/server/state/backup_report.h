@@ -15,9 +15,14 @@ struct backup_report {
 	int64_t settings_revision, full_revision;
 	int64_t request, full_request;
 	char problem[256];
+	char node[254], node_address[128], node_problem[256];
+	int64_t node_ms;
+	bool node_needs_help; /* Its problem has outlasted a reboot and the move to another node. */
 };
 void backup_report_set(const struct backup_report *r);
 struct backup_report backup_report_get(int64_t now_ms);
+/* The problem that an administrator should hear of, or "". */
+const char *backup_report_finding(const struct backup_report *r);
 /* Asks the schedule for a full backup. Both return the number of the last request. */
 int64_t backup_request_add(void);
 int64_t backup_request_last(void);

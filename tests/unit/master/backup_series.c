@@ -450,7 +450,7 @@ TEST(backup_series, the_series_in_s3_stays_current_through_slow_backups_and_kill
 
 	set_up();
 	rng_seed(&rng, test_seed());
-	settings.s3 = ARENA_NEW(&arena, Tripod__Backup__Bucket);
+	inputs.has_target = true;
 	settings.keep = 1;
 	in_s3 = recorder.current.head;
 	for (int i = 0; i < 60; i++) {
@@ -568,7 +568,9 @@ TEST(backup_uploads, changes_go_on_while_a_series_is_copied)
 		{ { UPLOAD_STAGE_NOTHING, .is_outdated = true }, { true } },
 		{ { UPLOAD_STAGE_SERIES, .has_previous = true }, { true } },
 		{ { UPLOAD_STAGE_SERIES }, { true, .backlog = true } },
+		{ { UPLOAD_STAGE_SERIES, .has_former = true }, { true, .backlog = true } },
 		{ { UPLOAD_STAGE_COMPLETE }, { true } },
+		{ { UPLOAD_STAGE_COMPLETE, .has_former = true }, { true, .leave = true } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -577,5 +579,6 @@ TEST(backup_uploads, changes_go_on_while_a_series_is_copied)
 		CHECK_INT(plan.changes, cases[i].plan.changes);
 		CHECK_INT(plan.series, cases[i].plan.series);
 		CHECK_INT(plan.backlog, cases[i].plan.backlog);
+		CHECK_INT(plan.leave, cases[i].plan.leave);
 	}
 }
