@@ -25,6 +25,8 @@
 #define DEFAULT_KEEP      "7"
 #define DEFAULT_RETAIN    "30d"
 #define DAILY_DAYS_MAX    7
+/* Its node would get credentials that can delete all backups, which must not happen unasked. */
+#define NOT_TO_BUCKET "backups to the bucket need an annotation such as " VOLUME_BACKUP_NOTE "=24h"
 
 /* ---- annotations ---- */
 
@@ -480,6 +482,8 @@ static struct err *backup_claim_reconcile(struct reconcile *rc)
 	if (problem == NULL && (c.interval_ms > 0 || c.request[0] != '\0') &&
 	    !is_too_young(rc, &c)) {
 		problem = backup_target_read(rc, &target) ?: target.refusal;
+		if (problem == NULL && c.is_default && !target.uses_nodes)
+			problem = NOT_TO_BUCKET;
 		if (problem == NULL && !has_repository)
 			problem = check_share(rc);
 		if (problem == NULL)

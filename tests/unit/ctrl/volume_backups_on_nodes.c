@@ -317,6 +317,25 @@ static const char *get_expected(struct cluster *c)
 		       ?: "";
 }
 
+TEST(volume_backups, no_node_gets_the_credentials_of_a_bucket_unasked)
+{
+	struct cluster c;
+
+	start_with_class(&c, "", LOCAL_PATH, "");
+	c.target.uses_nodes = false;
+	c.target.bucket = "credentials";
+	run(&c, 2 * DAY, DONE("1", ""));
+	CHECK_STR(list_backups(&c, "e1"), "none");
+	request_backup(&c);
+	run(&c, 3 * DAY, DONE("1", ""));
+	CHECK_STR(list_backups(&c, "e1"), "1");
+	CHECK_STR(get_status(&c, "skipped"),
+		  "backups to the bucket need an annotation such as tripod.io/backup=24h");
+	CHECK_STR(get_problem(&c), "");
+	CHECK_STR(get_expected(&c), "");
+	world_deinit(&c.w);
+}
+
 TEST(volume_backups, a_default_backup_that_cannot_be_had_is_no_problem)
 {
 	enum { ALONE, OLD_AGENT, EMPTY, TURNED_OFF, CAUSES };
