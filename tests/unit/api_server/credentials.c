@@ -2,6 +2,7 @@
 /* Which credentials a revocation covers, their states, and the table of their uses. */
 #include "api/server/credentials/records.h"
 #include "api/server/credentials/uses.h"
+#include "base/limits.h"
 #include "tests/unit/api_server/auth_fixture.h"
 
 #define ID    "0123456789abcdef0123456789abcdef"
