@@ -358,7 +358,7 @@ struct err *node_store_delete(struct node_store *n, const char *name)
 struct err *node_store_put(struct node_store *n, const char *name, int fd)
 {
 	struct exchange x = { "POST", .fd = fd };
-	scoped_free char *path = NULL;
+	scoped_arena a = { 0 };
 	scoped_buf content = { 0 };
 	struct hex_text hash;
 	struct digest digest;
@@ -366,7 +366,7 @@ struct err *node_store_put(struct node_store *n, const char *name, int fd)
 
 	TRY(digest_of_file(fd, &digest));
 	hash = format_digest(digest);
-	x.path = path = mem_printf(FILES "%s?sha256=%s", name, hash.text);
+	x.path = arena_printf(&a, FILES "%s?sha256=%s", name, hash.text);
 	if (digest.bytes > (int64_t)PIECE_BYTES)
 		x.file_bytes = digest.bytes; /* Its connection cannot be used again. */
 	else
