@@ -7,7 +7,7 @@
 
 /*
  * The next user ID after those of base/os/jail.h. The nftables rules recognize HAProxy by its user, so it
- * cannot be `nobody`, as which many pods with hostNetwork run.
+ * cannot be `nobody`: many pods with hostNetwork run as that user.
  */
 #define INGRESS_OWN_ID 65527
 

@@ -500,7 +500,7 @@ static void match_other_peers(struct writer *w, enum policy_direction d, const s
 	match_proxies(w, d, admitted, out);
 }
 
-/* Nobody can choose the port to which a Gateway's Service translates, so that of the listener counts. */
+/* Users cannot know the internal port of a Gateway, so a rule matches the port of its listener. */
 static void write_usual_proxy_ports(struct writer *w, const struct value *ports)
 {
 	for (int https = 0; https < 2; https++) {

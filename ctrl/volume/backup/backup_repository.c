@@ -59,6 +59,7 @@ bool backup_repository_claim(const struct backup_repository *r, struct backup_cl
 	if (!backup_claim_read(r->rc, row, ret))
 		return false;
 	apply_last_policy(r, ret);
+	/* Nodes get the credentials of a bucket only for a schedule that somebody has set. */
 	if (ret->has_default_schedule && !r->target.uses_nodes)
 		ret->interval_ms = 0;
 	return true;
