@@ -139,10 +139,10 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 		      struct volume_copy *c)
 {
 	const struct volume_view *v = t->view;
-	const char *writer = v->record->writer;
+	const char *writer = v->record->writer, *address = v->copy_address ?: v->address;
 	const bool is_offered = stored->bytes > 0 && stored->port != 0 &&
 				!must_withdraw(t, stored) &&
-				strcmp(stored->address, v->address) == 0 && writer[0] != '\0';
+				strcmp(stored->address, address) == 0 && writer[0] != '\0';
 	struct volume_memory *m = t->memory;
 
 	keep_storage(t, c);
@@ -151,7 +151,7 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 		if (is_offered && m->prepared_number == c->number && m->prepared_bytes > 0)
 			c->served_session = stored->session;
 	}
-	c->address = v->address;
+	c->address = address;
 	if (c->port == 0)
 		c->port = v->free_port;
 	c->problem = m->problems[m->problems[LANE_STORAGE][0] != '\0' ? LANE_STORAGE : LANE_EXPORT];

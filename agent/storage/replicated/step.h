@@ -228,6 +228,8 @@ struct volume_view {
 		*record;                  /* Not older than any that an earlier step has seen. */
 	const struct volume_facts *facts; /* Read after `is_busy`. */
 	const char *node, *address;
+	const char *copy_address; /* Where it serves its copy; NULL = at `address`. */
+	int64_t outdated_session; /* To be ended once all copies work; 0 = none. */
 	bool is_busy[LANES];
 	bool may_write;   /* No call for the record is in progress. */
 	bool is_in_use;   /* A pod has the volume, or waits for it. */

@@ -275,14 +275,21 @@ static bool has_staying_source(const struct volume_turn *t)
 	return false;
 }
 
-/* An earlier agent has fallen back to a loop device. The copy rejoins by TCP, as after a fault. */
+/* It uses clear text, or an earlier agent has fallen back to a loop device. */
+static bool is_outdated(const struct volume_turn *t, const struct gate_facts *g)
+{
+	if (t->view->outdated_session != 0) /* Only one copy leaves at a time. */
+		return g->session == t->view->outdated_session;
+	return g->is_loop && g->session != t->memory->own_session;
+}
+
+/* The copy rejoins as after a fault. */
 static bool is_to_be_reconnected(const struct volume_turn *t, const struct gate_facts *g)
 {
 	const struct volume_view *v = t->view;
 
-	if (g == NULL || !g->is_loop || g->session == t->memory->own_session ||
-	    v->facts->array != ARRAY_IDLE || v->record->count < 2 ||
-	    replicated_is_disputed(v->record) || v->facts->errors > 0)
+	if (g == NULL || !is_outdated(t, g) || v->facts->array != ARRAY_IDLE ||
+	    v->record->count < 2 || replicated_is_disputed(v->record) || v->facts->errors > 0)
 		return false;
 	COPIES_FOR(c, v->record)
 		if (!writer_has_source(v, c) || c->is_retiring || c->is_away ||
