@@ -222,6 +222,7 @@ static void open_node(struct agent *a)
 			a->machine != NULL ? machine_runtime_version(a->machine) : "hollow://1",
 		.port = a->machine != NULL ? (uint16_t)a->config.keys->port : 0,
 		.tunnel = a->config.tunnel_tls != NULL,
+		.encrypts_copies = a->machine != NULL && machine_encrypts_copies(a->machine),
 		.labels = a->labels,
 		.label_count = label_count,
 		.external_cloud = a->config.keys->cloud_provider != NULL,

@@ -421,16 +421,18 @@ static void open_replicated(struct machine *m)
 	if (replicated_obstacle(&m->arena, c->tunnel_socket.text[0] != '\0', c->keys->pod_network,
 				c->keys->kubelet_dir) != NULL)
 		return;
-	m->replicated = replicated_open(&(struct replicated_config){ .disks = &m->space.disks,
-								     .loop = c->loop,
-								     .keys = c->keys,
-								     .client = c->client,
-								     .setup = &m->setup,
-								     .nft = network_nft(m->network),
-								     .is_in_use = is_volume_in_use,
-								     .kill_pods = kill_volume_users,
-								     .on_change = on_change,
-								     .data = m });
+	m->replicated = replicated_open(
+		&(struct replicated_config){ .disks = &m->space.disks,
+					     .loop = c->loop,
+					     .keys = c->keys,
+					     .client = c->client,
+					     .setup = &m->setup,
+					     .nft = network_nft(m->network),
+					     .wireguard = network_wireguard(m->network),
+					     .is_in_use = is_volume_in_use,
+					     .kill_pods = kill_volume_users,
+					     .on_change = on_change,
+					     .data = m });
 	set_replication_address(m);
 }
 
@@ -945,6 +947,11 @@ size_t machine_pods(const struct machine *m)
 bool machine_is_dns_endpoint(const struct machine *m)
 {
 	return network_dns_endpoint(m->network) != NULL;
+}
+
+bool machine_encrypts_copies(const struct machine *m)
+{
+	return m->replicated != NULL && replicated_has_wireguard(m->replicated);
 }
 
 bool machine_replicates(const struct machine *m)

@@ -72,6 +72,7 @@ void machine_set_connected(struct machine *m, bool has_master);
 size_t machine_pods(const struct machine *m);
 bool machine_is_dns_endpoint(const struct machine *m);
 bool machine_replicates(const struct machine *m);
+bool machine_encrypts_copies(const struct machine *m);
 bool machine_serves_ingress(const struct machine *m);
 
 #endif

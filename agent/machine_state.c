@@ -150,6 +150,7 @@ static void report_storage(struct machine *m, struct node_state *ret)
 	}
 	if (m->replicated != NULL) {
 		ret->copies.is_offered = true;
+		ret->copies_closed = replicated_why_closed(m->replicated);
 		ret->copies.free_bytes = replicated_free_bytes(
 			m->replicated, (int64_t)copies->accounts[SPACE_BYTES].kept);
 		ret->kept_bytes =

@@ -377,6 +377,7 @@ static void judge_objects(struct judge *j)
 	judge_attribute_deletions(j);
 	judge_volumes(j);
 	judge_storage_use(j);
+	judge_copy_protection(j);
 	judge_access(j);
 	judge_policies(j);
 	judge_workloads(j);

@@ -69,6 +69,7 @@ void judge_extensions(struct judge *j);
 void judge_deletions(struct judge *j);
 void judge_volumes(struct judge *j);
 void judge_storage_use(struct judge *j);
+void judge_copy_protection(struct judge *j);
 void judge_access(struct judge *j);
 void judge_policies(struct judge *j);
 void judge_workloads(struct judge *j);

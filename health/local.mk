@@ -67,6 +67,7 @@ health_libhealth_a_SOURCES = \
 	health/process/launch.h \
 	health/process/steps.c \
 	health/process/steps.h \
+	health/storage/judge_copy_protection.c \
 	health/storage/judge_storage_use.c \
 	health/storage/judge_volumes.c \
 	health/storage/volume_facts.h \

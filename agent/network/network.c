@@ -88,7 +88,7 @@ struct network {
 	struct pod_bridge *bridge;
 	struct pod_sources *sources;
 	struct routing *routing;
-	struct wireguard *wireguard; /* NULL with other backends. */
+	struct wireguard *wireguard;
 	struct firewall *firewall;
 	struct sysctl_needs sysctls;
 	struct loop_timer check;
@@ -99,7 +99,7 @@ struct network {
 	struct balancers *balancers;
 	struct events *events; /* NULL = none. */
 	struct loop_later nodes_later;
-	/* Pods and nodes of the cluster, followed by its masters. */
+	/* Pods and nodes of the cluster, followed by its masters and the ranges of copies. */
 	struct cidr *neighbours;
 	size_t neighbour_count, reserved_count;
 	struct master_addresses masters;
@@ -111,6 +111,11 @@ struct network {
 };
 
 /* ---- nodes ---- */
+
+static bool encrypts_pods(const struct network *n)
+{
+	return network_keys_backend(n->config.keys) == NETWORK_WIREGUARD;
+}
 
 static const char *get_node_address(const struct network *n, bool v6)
 {
@@ -146,7 +151,7 @@ static void report_ready(struct network *n)
 
 static void set_neighbours(struct network *n, const struct node_lists *l)
 {
-	size_t count = 0, max = l->cidr_count + l->address_count;
+	size_t count = 0, max = l->cidr_count + l->address_count + 2;
 
 	MAP_FOR(const struct node_row, p, &n->nodes.rows)
 		max += p->ip_count;
@@ -164,6 +169,8 @@ static void set_neighbours(struct network *n, const struct node_lists *l)
 	n->reserved_count =
 		n->neighbour_count + master_addresses_list(&n->masters, &n->services,
 							   n->neighbours + n->neighbour_count);
+	for (int v6 = 0; v6 < 2; v6++)
+		n->neighbours[n->reserved_count++] = wg_copy_range(v6);
 	rules_set_reserved(n->rules, n->neighbours, n->reserved_count);
 	if (n->dns != NULL)
 		dns_feed_set_nodes(n->dns, n->neighbours, n->neighbour_count);
@@ -262,7 +269,7 @@ static void update_nodes(struct network *n)
 
 	if (!n->watches[KIND_NODES].synced || n->closing.has_begun)
 		return;
-	node_lists_gather(&n->nodes, n->config.keys, n->wireguard == NULL, &a, &l);
+	node_lists_gather(&n->nodes, n->config.keys, !encrypts_pods(n), &a, &l);
 	set_neighbours(n, &l);
 	for (int v6 = 0; v6 < 2; v6++)
 		set_own_range(n, v6, node_lists_find_cidr(l.own, l.own_count, v6));
@@ -699,8 +706,7 @@ static void open_reach(struct network *n)
 				       .nodes = &n->nodes,
 				       .services = &n->services,
 				       .external_network = n->config.cni == CNI_MODE_EXTERNAL,
-				       .uses_wireguard = network_keys_backend(n->config.keys) ==
-							 NETWORK_WIREGUARD,
+				       .uses_wireguard = encrypts_pods(n),
 				       .on_change = on_avoided,
 				       .on_silent_node = on_silent_node,
 				       .data = n };
@@ -738,7 +744,7 @@ static void check_kernel(struct network *n)
 {
 	struct sysctl_needs needs = { .device = n->uplink.device,
 				      .v6 = get_node_address(n, true) != NULL,
-				      .wireguard = n->wireguard != NULL,
+				      .wireguard = encrypts_pods(n),
 				      .route_loopback = rules_healthy(n->rules) };
 
 	if (n->bridge == NULL && n->policies != NULL && !network_has_br_netfilter()) {
@@ -819,8 +825,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 				 "configuration has none",
 				 LOG_STR("family", v6 ? "IPv6" : "IPv4"));
 	if (e == NULL)
-		e = wireguard_open(&n->config, n->uplink.device, n->uplink.links, n->uplink.mtu,
-				   &n->wireguard);
+		e = wireguard_open(&n->config, &n->uplink, &n->wireguard);
 	if (e == NULL)
 		e = attach_open(&attach, &n->attach);
 	if (e != NULL) {
@@ -833,8 +838,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 	master_addresses_init(&n->masters, config->masters, config->master_count);
 	open_rules(n);
 	open_reach(n);
-	if (n->wireguard != NULL)
-		wireguard_start(n->wireguard, rules_nft(n->rules));
+	wireguard_start(n->wireguard, rules_nft(n->rules));
 	n->sources = pod_sources_new(config->loop, config->client, rules_nft(n->rules));
 	open_edge(n);
 	open_policies(n);
@@ -889,8 +893,7 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	n->events = NULL;
 	edge_process_close(n->edge, on_part_closed, hold_open(n));
 	standby_free(n->standby);
-	if (n->wireguard != NULL)
-		wireguard_close(n->wireguard, on_part_closed, hold_open(n));
+	wireguard_close(n->wireguard, on_part_closed, hold_open(n));
 	reach_close(n->reach, on_part_closed, hold_open(n));
 	nft_unwatch(rules_nft(n->rules), on_part_closed, hold_open(n));
 	if (n->bridge != NULL)
@@ -948,6 +951,11 @@ bool network_is_in_cluster(const struct network *n, const struct ip *ip)
 struct nft *network_nft(struct network *n)
 {
 	return rules_nft(n->rules);
+}
+
+struct wireguard *network_wireguard(struct network *n)
+{
+	return n->wireguard;
 }
 
 const struct services *network_services(const struct network *n)

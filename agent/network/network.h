@@ -86,6 +86,8 @@ void network_set_connected(struct network *n, bool has_master);
 
 /* For further tables. Their owners end before network_close. */
 struct nft *network_nft(struct network *n);
+/* For replicated volumes, which end before network_close too. */
+struct wireguard *network_wireguard(struct network *n);
 
 /* Services and their endpoints, as used by the proxy and DNS. */
 const struct services *network_services(const struct network *n);

@@ -109,7 +109,7 @@ static void find_mtu(const struct config_agent *keys, struct uplink *u)
 	bool is_running;
 	const unsigned link_mtu = read_mtu(u->device, &is_running) ?: 1500;
 
-	u->mtu = link_mtu;
+	u->mtu = u->link_mtu = link_mtu;
 	if (network_has_vxlan(network_keys_backend(keys)))
 		u->mtu -= VXLAN_BYTES + (network_keys_address(keys, false) == NULL ? V6_BYTES : 0);
 	if (network_keys_backend(keys) == NETWORK_WIREGUARD)

@@ -12,6 +12,7 @@
 struct uplink {
 	char device[IF_NAMESIZE];
 	struct cidr links[2]; /* The networks of our IPv4 and IPv6 address on it. */
+	unsigned link_mtu;    /* Of the device. */
 	unsigned mtu;         /* For pod interfaces. */
 };
 struct err *uplink_find(const struct config_agent *keys, struct uplink *ret) MUST_CHECK;

@@ -52,8 +52,9 @@ struct node_identity {
 	const char *runtime_version;     /* "runc://1.1.5" */
 	const struct node_label *labels; /* In addition to the standard labels. */
 	size_t label_count;
-	uint16_t port; /* Port of the agent's server; 0 = none. */
-	bool tunnel;   /* Masters reach that server only through the tunnels of the node. */
+	uint16_t port;        /* Port of the agent's server; 0 = none. */
+	bool tunnel;          /* Masters reach that server only through the tunnels of the node. */
+	bool encrypts_copies; /* WG_COPIES_FEATURE. */
 	/* Set when the Node object is created, and left to others afterwards. */
 	const struct node_taint *taints;
 	size_t taint_count;
@@ -81,8 +82,9 @@ struct node_state {
 		int64_t free_bytes;
 		const char *request; /* To purge its kept volumes; NULL = none. */
 	} local_paths, copies, backups;
-	int64_t kept_bytes;    /* A part of copies.free_bytes. */
-	const char *low_space; /* KEPT_LOW_SPACE_NOTE; NULL = none. */
+	int64_t kept_bytes;        /* A part of copies.free_bytes. */
+	const char *copies_closed; /* REPLICATED_CLOSED_NOTE; NULL = none. */
+	const char *low_space;     /* KEPT_LOW_SPACE_NOTE; NULL = none. */
 };
 
 struct node;

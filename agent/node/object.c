@@ -30,6 +30,8 @@
 #include "api/machinery/tripod/proxy/proxy_pod.h"
 #include "api/machinery/tripod/proxy_health.h"
 #include "api/machinery/tripod/replicated.h"
+#include "api/machinery/tripod/volumes/replicated_closed.h"
+#include "api/machinery/tripod/wireguard_key.h"
 #include "api/machinery/cause/setup_causes.h"
 
 /* ---- Parts of the status ---- */
@@ -194,6 +196,8 @@ static struct value build_declared_features(struct arena *a, const struct node_i
 		value_append(a, &list, value_str(names[i]));
 	if (id->tunnel)
 		value_append(a, &list, value_str(NODE_TUNNEL_FEATURE));
+	if (id->encrypts_copies)
+		value_append(a, &list, value_str(WG_COPIES_FEATURE));
 	return list;
 }
 
@@ -452,7 +456,7 @@ static bool status_is_current(struct arena *a, const struct value *node, const s
 
 #define FREE_STEP_BYTES (INT64_C(64) << 20)
 
-/* Free space changes all the time; the annotation follows in steps of 64 MiB or 1%. */
+/* Free space changes all the time; the annotation follows in steps of 64 MiB or 1%, and to 0 at once. */
 static void note_free_bytes(struct arena *a, const struct value *notes, const char *key,
 			    const struct node_storage *s, struct value *changed)
 {
@@ -461,8 +465,9 @@ static void note_free_bytes(struct arena *a, const struct value *notes, const ch
 
 	if (!s->is_offered && note != NULL)
 		value_set(a, changed, key, value_null());
-	else if (s->is_offered && (note == NULL || llabs(s->free_bytes - reported) >=
-							   max(FREE_STEP_BYTES, reported / 100)))
+	else if (s->is_offered &&
+		 (note == NULL || (s->free_bytes == 0 && reported > 0) ||
+		  llabs(s->free_bytes - reported) >= max(FREE_STEP_BYTES, reported / 100)))
 		value_set_str(a, changed, key, arena_printf(a, "%lld", (long long)s->free_bytes));
 }
 
@@ -491,6 +496,7 @@ static struct value build_notes(struct arena *a, const struct value *notes,
 			&changed);
 	note_text(a, notes, KEPT_LOCAL_PATH_ROOM_NOTE, state->local_paths.request, &changed);
 	note_text(a, notes, KEPT_REPLICATED_ROOM_NOTE, state->copies.request, &changed);
+	note_text(a, notes, REPLICATED_CLOSED_NOTE, state->copies_closed, &changed);
 	note_text(a, notes, KEPT_LOW_SPACE_NOTE, state->low_space, &changed);
 	note_text(a, notes, SETUP_CAUSES_NOTE, state->setup_causes, &changed);
 	note_text(a, notes, AGENT_CRASHES_NOTE, state->crashes, &changed);

@@ -289,6 +289,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/kept_volume.h \
 	api/machinery/tripod/replicated.c \
 	api/machinery/tripod/replicated.h \
+	api/machinery/tripod/volumes/replicated_closed.h \
 	api/machinery/cause/setup_causes.h \
 	api/machinery/tripod/settings_map.c \
 	api/machinery/tripod/settings_map.h \

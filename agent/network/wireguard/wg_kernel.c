@@ -49,7 +49,9 @@ static struct err *create_link(struct wg_kernel *k)
 	if (!k->unsupported)
 		return e;
 	err_free(e);
-	return err_new(ERR_UNAVAILABLE, WG_UNSUPPORTED);
+	return err_new(ERR_UNAVAILABLE, "%s",
+		       wg_carries_pods(k->site) ? WG_UNSUPPORTED
+						: "the kernel cannot load the module wireguard");
 }
 
 static void on_answer(void *data, uint16_t type, struct bytes body)

@@ -9,6 +9,7 @@
 #include "agent/network/wireguard/wg_mesh.h"
 
 #include "base/array.h"
+#include "base/stable_hash.h"
 
 #define REPORTERS 3
 
@@ -19,6 +20,7 @@ struct claim {
 
 struct builder {
 	const struct wg_site *site;
+	const struct map *partners;
 	struct wg_mesh *mesh;
 	struct arena scratch;
 	const struct wg_node **nodes; /* This one, then the others by age. */
@@ -39,6 +41,30 @@ int wg_cidr_cmp(const void *a, const void *b)
 	int order = ip_cmp(&x->ip, &y->ip);
 
 	return order != 0 ? order : x->bits - y->bits;
+}
+
+/* No network routes 240.0.0.0/4 (RFC 1112, 4). The other range is a unique local one (RFC 4193). */
+struct cidr wg_copy_range(bool v6)
+{
+	static const struct cidr ranges[] = {
+		{ { 4, { 244 } }, 6 },
+		{ { 16, { 0xfd, 0x3b, 0x91, 0xc4, 0x5e, 0x07, 0x84, 0x74 } }, 64 },
+	};
+
+	return ranges[v6];
+}
+
+struct ip wg_copy_address(const char *node, bool v6)
+{
+	const struct cidr range = wg_copy_range(v6);
+	uint64_t hash = stable_hash(BYTES_STR(node));
+	struct ip ip = range.ip;
+
+	if (!v6)
+		hash = (hash ^ hash >> 32) & (UINT32_MAX >> range.bits);
+	for (size_t i = ip.len; hash != 0; hash >>= 8)
+		ip.bytes[--i] |= (uint8_t)hash;
+	return ip;
 }
 
 static int compare_ages(const void *a, const void *b)
@@ -198,6 +224,40 @@ static void choose_endpoints(const struct builder *b, const struct wg_node *n,
 		add_endpoints(b->site, n->internal, member);
 }
 
+/* Returns why the node is no member, or NULL. */
+static const char *admit_for_pods(struct builder *b, size_t index, struct wg_member *member)
+{
+	add_networks(b, b->nodes[index], member);
+	choose_endpoints(b, b->nodes[index], member);
+	return find_refusal(b, index);
+}
+
+/* The same. A writer sends from its InternalIP, so firewalls treat it as they do outside the device. */
+static const char *admit_for_copies(struct builder *b, size_t index, struct wg_member *member)
+{
+	const struct wg_node *n = b->nodes[index];
+	const bool v6 = ip_is_v6(&b->site->copies);
+	const struct cidr range = wg_copy_range(v6);
+	const struct ip address = wg_copy_address(n->name, v6), *internal = &n->internal[v6];
+
+	if (map_get(&b->keys, wg_key_bytes(&n->key)) != n)
+		return "Volumes cannot reach this node: it shows the WireGuard key of another node";
+	if (internal->len == 0 || cidr_has(&range, internal) ||
+	    map_get(&b->addresses, ip_bytes(internal)) != n)
+		return "Volumes cannot reach this node: its InternalIP is unusable, or belongs to "
+		       "another node";
+	if (ip_eq(&address, &b->site->copies) || map_get(&b->addresses, ip_bytes(&address)) != NULL)
+		return "Volumes cannot reach this node: its name yields the same address in "
+		       "WireGuard as that of another node. Let it join under another name";
+	member->networks[member->network_count++] = cidr_of_ip(&address);
+	member->networks[member->network_count++] = cidr_of_ip(internal);
+	member->endpoints[member->endpoint_count++] = *internal;
+	map_set(&b->addresses,
+		BYTES(arena_dup(&b->scratch, address.bytes, address.len), address.len), (void *)n);
+	wg_cidrs_add(&b->mesh->arena, &b->mesh->addresses, &member->networks[1]);
+	return NULL;
+}
+
 /* Both ends must choose the same relay, so only Nodes decide. The highest rank wins; 0 = never. */
 static int rank_relay(const struct wg_node *n)
 {
@@ -215,18 +275,25 @@ static void add_members(struct builder *b)
 	m->members = arena_alloc(&m->arena, b->count * sizeof(*m->members));
 	for (size_t i = 1; i < b->count; i++) {
 		const struct wg_node *n = b->nodes[i];
-		const char *refusal = find_refusal(b, i);
 		struct wg_member member = { .key = n->key,
 					    .behind_nat = n->behind_nat,
-					    .down = n->down };
+					    .down = n->down,
+					    .takes_copies = n->takes_copies,
+					    .is_partner = map_get(b->partners,
+								  BYTES_STR(n->name)) != NULL };
+		const char *refusal;
 
-		add_networks(b, n, &member);
+		if (wg_carries_pods(b->site))
+			refusal = admit_for_pods(b, i, &member);
+		else if (wg_key_is_set(&n->key))
+			refusal = admit_for_copies(b, i, &member);
+		else /* It has had no volume yet. */
+			continue;
 		if (refusal != NULL) {
 			add_fault(m, n, refusal);
 			continue;
 		}
 		member.name = arena_strdup(&m->arena, n->name);
-		choose_endpoints(b, n, &member);
 		if (rank_relay(n) > relay_rank) {
 			relay_rank = rank_relay(n);
 			m->relay = &m->members[m->member_count];
@@ -262,7 +329,7 @@ static void list_pods(struct builder *b)
 struct wg_mesh *wg_mesh_new(const struct wg_site *site, const struct wg_nodes *nodes)
 {
 	const struct wg_node *own = map_get(&nodes->rows, BYTES_STR(site->name));
-	struct builder b = { .site = site };
+	struct builder b = { .site = site, .partners = &nodes->partners };
 
 	if (own == NULL)
 		return NULL;
@@ -272,7 +339,8 @@ struct wg_mesh *wg_mesh_new(const struct wg_site *site, const struct wg_nodes *n
 	find_overlaps(&b);
 	find_owners(&b);
 	add_members(&b);
-	list_pods(&b);
+	if (wg_carries_pods(site))
+		list_pods(&b);
 	map_deinit(&b.keys);
 	map_deinit(&b.addresses);
 	arena_deinit(&b.scratch);

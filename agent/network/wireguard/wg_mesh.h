@@ -16,8 +16,22 @@ struct wg_site {
 	const char *device;    /* The interface with its addresses. */
 	struct cidr links[2];  /* Their networks. */
 	struct cidr ranges[2]; /* Of all pods of the cluster. */
-	unsigned mtu;          /* For pod packets. */
+	unsigned mtu;          /* Of the device. */
+	/* Its wg_copy_address if the device carries only copies of volumes. It then has no `ranges`. */
+	struct ip copies;
 };
+
+static inline bool wg_carries_pods(const struct wg_site *site)
+{
+	return site->copies.len == 0;
+}
+
+/*
+ * Where a node serves its copies inside the device, unless that carries pods. Agents of all releases
+ * must compute the same.
+ */
+struct cidr wg_copy_range(bool v6);
+struct ip wg_copy_address(const char *node, bool v6);
 
 struct wg_cidrs {
 	struct cidr *items;
@@ -30,10 +44,18 @@ int wg_cidr_cmp(const void *a, const void *b);
 struct wg_member {
 	const char *name;
 	struct wg_key key;
-	struct cidr networks[4]; /* Its pods and its own addresses. */
+	struct cidr networks[4]; /* Its pods or copies, and its own addresses. */
 	struct ip endpoints[4];  /* In the order in which they are tried. None: it must call us. */
 	size_t network_count, endpoint_count;
 	bool behind_nat, down;
+	bool takes_copies, is_partner; /* See wg_nodes.h. */
+};
+
+/* What this node knows of another one. */
+struct wg_contact {
+	bool is_known;     /* Its Node was seen. If not, the rest means nothing. */
+	bool takes_copies; /* See struct wg_node. */
+	bool answers;      /* Packets pass in both directions. */
 };
 
 struct wg_fault {

@@ -63,8 +63,10 @@ static void read_row(const struct value *node, struct wg_node *row)
 		row->down |= value_is(key, "node.kubernetes.io/unreachable") ||
 			     value_is(key, "node.kubernetes.io/not-ready");
 	}
-	VALUE_FOR(feature, features)
+	VALUE_FOR(feature, features) {
 		row->behind_nat |= value_is(feature, NODE_TUNNEL_FEATURE);
+		row->takes_copies |= value_is(feature, WG_COPIES_FEATURE);
+	}
 	row->relay_label = metadata_label(node, WG_RELAY_LABEL) != NULL;
 	if (zone.len > 0 && zone.len < sizeof(row->zone))
 		memcpy(row->zone, zone.data, zone.len);
@@ -107,8 +109,32 @@ void wg_nodes_sweep(struct wg_nodes *n)
 			wg_nodes_remove(n, name);
 }
 
+bool wg_nodes_set_partners(struct wg_nodes *n, const char *const *names, size_t count)
+{
+	struct map old = n->partners;
+	bool changed = false;
+
+	n->partners = (struct map){ 0 };
+	for (size_t i = 0; i < count; i++) {
+		char *name;
+
+		if (map_get(&n->partners, BYTES_STR(names[i])) != NULL)
+			continue;
+		name = map_remove(&old, BYTES_STR(names[i]));
+		changed |= name == NULL;
+		name = name ?: mem_strdup(names[i]);
+		map_set(&n->partners, BYTES_STR(name), name);
+	}
+	changed |= old.count > 0;
+	MAP_FOR(char, name, &old)
+		free(name);
+	map_deinit(&old);
+	return changed;
+}
+
 void wg_nodes_deinit(struct wg_nodes *n)
 {
+	wg_nodes_set_partners(n, NULL, 0);
 	wg_nodes_mark(n);
 	wg_nodes_sweep(n);
 	map_deinit(&n->rows);

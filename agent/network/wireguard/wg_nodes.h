@@ -43,6 +43,7 @@ struct wg_node {
 	bool behind_nat; /* It has tunnels, so it may have no open port. */
 	bool down;       /* Tainted as unreachable or not ready. */
 	bool relay_label;
+	bool takes_copies; /* It declares WG_COPIES_FEATURE. */
 	bool seen;
 	char zone[64];
 	char name[];
@@ -50,7 +51,10 @@ struct wg_node {
 struct wg_nodes {
 	struct map rows; /* By name. */
 	uint64_t key_count;
+	struct map partners; /* The names of the nodes that share a volume with this one. */
 };
+/* Copies the names, which may repeat. Returns true if the set changed. */
+bool wg_nodes_set_partners(struct wg_nodes *n, const char *const *names, size_t count);
 /* Returns true if the row changed. */
 bool wg_nodes_put(struct wg_nodes *n, const struct value *node);
 void wg_nodes_remove(struct wg_nodes *n, struct bytes name);

@@ -18,6 +18,8 @@
 /* A peer answers data within 10 s, but not keepalives: those of a session stay below this size. */
 #define ANSWER_S         12
 #define KEEPALIVES_BYTES 400
+/* So many deadlines outlast the time after which a dead node counts as down. */
+#define CUT_OFF_FAILURES 4
 
 struct path {
 	struct wg_key key;
@@ -41,6 +43,7 @@ struct planner {
 	struct wg_peers_plan *plan;
 	struct map unclaimed; /* Present peers by key. */
 	struct wg_cidrs relayed;
+	bool has_answer, has_silence;
 };
 
 struct wg_peer *wg_peers_add(struct arena *a, struct wg_peers *list, const struct wg_key *key)
@@ -193,6 +196,26 @@ static void report_path(struct planner *p, const struct wg_member *m, struct pat
 	path->reported = true;
 }
 
+/*
+ * Keepalives show whether a path works before a volume depends on it. A node that is cut off gets no
+ * new partners, so it tries all members.
+ */
+static bool is_watched(const struct planner *p, const struct wg_member *m)
+{
+	return m->takes_copies && (m->is_partner || p->paths->is_cut_off);
+}
+
+static void judge_path(struct planner *p, const struct wg_member *m, const struct path *path,
+		       bool relayed)
+{
+	const bool answers = has_session(p, path) && path->failures == 0;
+
+	p->plan->answers[m - p->in->mesh->members] = answers;
+	p->has_answer |= answers;
+	p->has_silence |=
+		is_watched(p, m) && !m->down && !relayed && path->failures >= CUT_OFF_FAILURES;
+}
+
 static void plan_member(struct planner *p, const struct wg_member *m)
 {
 	const struct wg_mesh *mesh = p->in->mesh;
@@ -209,7 +232,7 @@ static void plan_member(struct planner *p, const struct wg_member *m)
 	p->plan->restores |= peer == NULL && wg_key_eq(&path->key, &m->key);
 	path->key = m->key;
 	change.endpoint = choose_endpoint(p, m, peer, path);
-	if (mesh->behind_nat && m->endpoint_count > 0)
+	if ((mesh->behind_nat || is_watched(p, m)) && m->endpoint_count > 0)
 		change.keepalive_s = WG_KEEPALIVE_S;
 	relayed = mesh->behind_nat && m->behind_nat && mesh->relay != NULL && !has_session(p, path);
 	if (m == mesh->relay)
@@ -228,6 +251,7 @@ static void plan_member(struct planner *p, const struct wg_member *m)
 	if (probe || ((peer == NULL || p->in->sessions_lost) && has_session(p, path)))
 		begin_handshake(p, &change);
 	report_path(p, m, path);
+	judge_path(p, m, path, relayed);
 }
 
 static void forget_old_paths(struct wg_paths *paths)
@@ -246,7 +270,7 @@ void wg_peers_step(struct wg_paths *paths, const struct wg_peers_input *in, stru
 	struct planner p = { .in = in, .paths = paths, .a = a, .plan = ret };
 	const struct wg_mesh *mesh = in->mesh;
 
-	*ret = (struct wg_peers_plan){ 0 };
+	*ret = (struct wg_peers_plan){ .answers = arena_zalloc(a, mesh->member_count + 1) };
 	paths->round++;
 	for (size_t i = 0; i < in->present.count; i++)
 		map_set(&p.unclaimed, wg_key_bytes(&in->present.items[i].key),
@@ -263,6 +287,7 @@ void wg_peers_step(struct wg_paths *paths, const struct wg_peers_input *in, stru
 		if (map_get(&p.unclaimed, wg_key_bytes(key)) != NULL)
 			wg_peers_add(a, &ret->changes, key)->change = WG_REMOVE_PEER;
 	}
+	paths->is_cut_off = p.has_silence && !p.has_answer;
 	map_deinit(&p.unclaimed);
 	forget_old_paths(paths);
 }

@@ -35,6 +35,7 @@ struct wg_peer *wg_peers_add(struct arena *a, struct wg_peers *list, const struc
 struct wg_paths {
 	struct map by_name;
 	uint64_t round;
+	bool is_cut_off; /* A node that may share volumes has long been silent, and no node answers. */
 };
 void wg_paths_deinit(struct wg_paths *p);
 
@@ -49,6 +50,7 @@ struct wg_peers_plan {
 	bool restores;                         /* A peer had vanished. */
 	struct wg_fault faults[WG_FAULTS_MAX]; /* Nodes that have become unreachable. */
 	size_t fault_count;
+	bool *answers; /* For each member: packets pass in both directions. */
 };
 void wg_peers_step(struct wg_paths *paths, const struct wg_peers_input *in, struct arena *a,
 		   struct wg_peers_plan *ret);

@@ -35,6 +35,9 @@ enum wg_renewal_action wg_renewal_step(const struct wg_renewal *r)
 	/* Agents that start later cannot tell the copy from the original. */
 	if (r->key_copied && r->since_renewal_s >= PAUSE_S)
 		return WG_KEY_RENEW;
+	/* A peer that follows 5 s late would lose its copy. Only an administrator may risk that. */
+	if (r->has_connections && r->node->renew_s != 0)
+		return WG_KEY_KEEP;
 	if (left_s > WG_KEY_LIFETIME_S + POSTPONE_S) /* The clock was wrong. */
 		return WG_KEY_RENEW;
 	return left_s + (r->member_down ? POSTPONE_S : 0) <= 0 ? WG_KEY_RENEW : WG_KEY_KEEP;

@@ -12,6 +12,7 @@ struct wg_renewal {
 	struct wg_key key;            /* Of the device. */
 	struct wg_key next;           /* None: no renewal is under way. */
 	bool key_copied, member_down; /* See struct wg_mesh. */
+	bool has_connections;         /* Of a volume, to or from another node. */
 	int64_t wall_s;
 	int64_t since_renewal_s; /* INT64_MAX: none in this process. */
 };

@@ -8,6 +8,11 @@
  *
  * So pods reach nodes through the device, while the encrypted packets take the usual routes. Each route
  * has a black hole behind it, since the kernel removes routes with their device.
+ *
+ * A device that carries only copies of volumes leaves the main table alone:
+ *
+ *   rules        from or to the range of copies: look at TABLE, and otherwise discard
+ *   TABLE        that range, and the address of each member -> device
  */
 #include "agent/network/wireguard/wg_routes.h"
 
@@ -20,18 +25,39 @@
 
 #define PROTOCOL          85 /* Not that of pod/routes.h, which removes routes that it does not know. */
 #define TABLE             WG_PORT
-#define RULE_PRIORITY     WG_PORT
 #define ROUTE_METRIC      1024
 #define BLACK_HOLE_METRIC 4096
 
 /* In the order in which they are added. */
-enum kind { KIND_BLACK_HOLE, KIND_RULE, KIND_ADDRESS, KIND_ROUTE };
+enum kind {
+	KIND_BLACK_HOLE,
+	KIND_FROM_PODS,
+	KIND_DISCARD_FROM,
+	KIND_DISCARD_TO,
+	KIND_FROM_COPIES,
+	KIND_TO_COPIES,
+	KIND_ADDRESS,
+	KIND_ROUTE,
+	KINDS
+};
+/* The rules for copies precede those of VPNs, which often take all packets. */
 static const struct {
 	const char *name;
 	uint16_t add, remove;
-} kinds[] = {
+	uint32_t priority; /* This and the rest are for rules. */
+	uint16_t side;
+	uint8_t action;
+} kinds[KINDS] = {
+#define RULE(...)                                                                                  \
+	{                                                                                          \
+		"routing rule", RTM_NEWRULE, RTM_DELRULE, __VA_ARGS__                              \
+	}
 	[KIND_BLACK_HOLE] = { "blackhole route", RTM_NEWROUTE, RTM_DELROUTE },
-	[KIND_RULE] = { "routing rule", RTM_NEWRULE, RTM_DELRULE },
+	[KIND_FROM_PODS] = RULE(WG_PORT, FRA_SRC, FR_ACT_TO_TBL),
+	[KIND_DISCARD_FROM] = RULE(85, FRA_SRC, FR_ACT_BLACKHOLE),
+	[KIND_DISCARD_TO] = RULE(85, FRA_DST, FR_ACT_BLACKHOLE),
+	[KIND_FROM_COPIES] = RULE(84, FRA_SRC, FR_ACT_TO_TBL),
+	[KIND_TO_COPIES] = RULE(84, FRA_DST, FR_ACT_TO_TBL),
 	[KIND_ADDRESS] = { "address", RTM_NEWADDR, RTM_DELADDR },
 	[KIND_ROUTE] = { "route", RTM_NEWROUTE, RTM_DELROUTE },
 };
@@ -73,12 +99,26 @@ static void sort_entries(struct entries *list)
 		qsort(list->items, list->count, sizeof(*list->items), compare_entries);
 }
 
+static void list_wanted_for_copies(const struct ip *address, struct entries *out)
+{
+	const struct cidr range = wg_copy_range(ip_is_v6(address));
+
+	add_entry(out, KIND_DISCARD_FROM, 0, range);
+	add_entry(out, KIND_DISCARD_TO, 0, range);
+	add_entry(out, KIND_FROM_COPIES, TABLE, range);
+	add_entry(out, KIND_TO_COPIES, TABLE, range);
+	add_entry(out, KIND_ADDRESS, 0, cidr_of_ip(address));
+	add_entry(out, KIND_ROUTE, TABLE, range);
+}
+
 static void list_wanted(const struct wg_site *site, const struct wg_mesh *mesh, struct entries *out)
 {
+	if (!wg_carries_pods(site))
+		list_wanted_for_copies(&site->copies, out);
 	for (size_t v6 = 0; v6 < 2; v6++) {
 		add_entry(out, KIND_BLACK_HOLE, RT_TABLE_MAIN, site->ranges[v6]);
 		add_entry(out, KIND_ROUTE, RT_TABLE_MAIN, site->ranges[v6]);
-		add_entry(out, KIND_RULE, TABLE, site->ranges[v6]);
+		add_entry(out, KIND_FROM_PODS, TABLE, site->ranges[v6]);
 		if (mesh != NULL)
 			add_entry(out, KIND_ADDRESS, 0, cidr_of_ip(&mesh->own[v6].ip));
 	}
@@ -97,6 +137,25 @@ static struct cidr read_cidr(struct bytes body, size_t header_bytes, uint16_t ty
 	return c;
 }
 
+/* A rule that discards names no table, so only its range shows that it is ours. */
+static void add_rule(struct entries *out, const struct fib_rule_hdr *h, struct bytes body)
+{
+	const struct cidr copies = wg_copy_range(h->family == AF_INET6);
+	const uint32_t table = netlink_u32(body, sizeof(*h), FRA_TABLE);
+
+	for (enum kind kind = 0; kind < KINDS; kind++) {
+		const uint16_t side = kinds[kind].side;
+		struct cidr c;
+
+		if (kinds[kind].add != RTM_NEWRULE || h->action != kinds[kind].action ||
+		    netlink_u32(body, sizeof(*h), FRA_PRIORITY) != kinds[kind].priority)
+			continue;
+		c = read_cidr(body, sizeof(*h), side, side == FRA_SRC ? h->src_len : h->dst_len);
+		if (table == TABLE || (table == 0 && wg_cidr_cmp(&c, &copies) == 0))
+			add_entry(out, kind, table, c);
+	}
+}
+
 static void on_entry(void *data, uint16_t type, struct bytes body)
 {
 	struct entries *out = data;
@@ -111,10 +170,8 @@ static void on_entry(void *data, uint16_t type, struct bytes body)
 	    h.address.ifa_scope == RT_SCOPE_UNIVERSE)
 		add_entry(out, KIND_ADDRESS, 0,
 			  read_cidr(body, sizeof(h.address), IFA_ADDRESS, h.address.ifa_prefixlen));
-	if (type == RTM_NEWRULE && netlink_u32(body, sizeof(h.rule), FRA_TABLE) == TABLE &&
-	    netlink_u32(body, sizeof(h.rule), FRA_PRIORITY) == RULE_PRIORITY)
-		add_entry(out, KIND_RULE, TABLE,
-			  read_cidr(body, sizeof(h.rule), FRA_SRC, h.rule.src_len));
+	if (type == RTM_NEWRULE)
+		add_rule(out, &h.rule, body);
 	if (type == RTM_NEWROUTE && h.route.rtm_protocol == PROTOCOL &&
 	    (h.route.rtm_type == RTN_BLACKHOLE ||
 	     netlink_u32(body, sizeof(h.route), RTA_OIF) == out->device))
@@ -153,15 +210,21 @@ static void write_entry(const struct entry *e, unsigned device, struct buf *out)
 
 		buf_add(out, &h, sizeof(h));
 		netlink_put(out, IFA_LOCAL, ip->bytes, ip->len);
-	} else if (e->kind == KIND_RULE) {
+	} else if (kinds[e->kind].add == RTM_NEWRULE) {
+		const uint16_t side = kinds[e->kind].side;
 		const struct fib_rule_hdr h = { .family = family,
-						.src_len = e->cidr.bits,
-						.action = FR_ACT_TO_TBL };
+						.src_len = side == FRA_SRC ? e->cidr.bits : 0,
+						.dst_len = side == FRA_DST ? e->cidr.bits : 0,
+						.action = kinds[e->kind].action };
+		const uint8_t protocol = RTPROT_KERNEL;
 
 		buf_add(out, &h, sizeof(h));
-		netlink_put(out, FRA_SRC, ip->bytes, ip->len);
+		netlink_put(out, side, ip->bytes, ip->len);
 		netlink_put_u32(out, FRA_TABLE, e->table);
-		netlink_put_u32(out, FRA_PRIORITY, RULE_PRIORITY);
+		netlink_put_u32(out, FRA_PRIORITY, kinds[e->kind].priority);
+		/* systemd-networkd removes all other rules that it does not know. */
+		if (e->kind != KIND_FROM_PODS)
+			netlink_put(out, FRA_PROTOCOL, &protocol, sizeof(protocol));
 	} else {
 		const bool hole = e->kind == KIND_BLACK_HOLE;
 		const struct rtmsg h = { .rtm_family = family,
@@ -187,7 +250,8 @@ static size_t change_entries(const struct entries *list, const struct entries *e
 
 	for (size_t i = 0; i < list->count; i++) {
 		const struct entry *e = &list->items[i];
-		uint16_t flags = NLM_F_CREATE | (e->kind == KIND_RULE ? NLM_F_EXCL : NLM_F_REPLACE);
+		uint16_t flags = NLM_F_CREATE |
+				 (kinds[e->kind].add == RTM_NEWRULE ? NLM_F_EXCL : NLM_F_REPLACE);
 		scoped_buf body = { 0 };
 		int eno;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The nftables table that drops pod traffic in clear text, whatever the routes are. Pure. */
+/* The nftables table that drops traffic of pods or copies in clear text, whatever the routes are. Pure. */
 #ifndef AGENT_NETWORK_WIREGUARD_WG_RULES_H
 #define AGENT_NETWORK_WIREGUARD_WG_RULES_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: the encrypted pod network.
+ * wiring: the encrypted mesh.
  *
  *   nodes -> wg_nodes -> wg_mesh -> wg_kernel, on a thread of its own
  *                                -> wg_rules -> nftables
@@ -20,6 +20,7 @@
 #include "agent/network/wireguard/wg_routes.h"
 #include "agent/network/wireguard/wg_rules.h"
 #include "api/client/events.h"
+#include "base/address.h"
 #include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
@@ -29,8 +30,11 @@
 #define LOG_COMPONENT "network"
 #define PART          "WireGuard"
 #define PART_KEY      "WireGuard key in the Node"
-#define MARKER        "wireguard" /* An empty file: the kernel may have something to remove. */
 #define CHECK_MS      2000
+/* Empty files: the kernel may have something to remove. An earlier release, which knows only the first,
+ * thus leaves the connections of copies alone. */
+#define PODS_MARKER   "wireguard"
+#define COPIES_MARKER "wireguard-copies"
 /* A node switches its key at once, its peers this much later: handshakes that cross both fail, and are
  * repeated only after 5 s. It also gathers the changes of many nodes. */
 #define FOLLOW_MS    200
@@ -57,12 +61,17 @@ struct wireguard {
 	bool synced;
 	struct wg_mesh *mesh; /* NULL = not known yet. */
 	const char *not_ready;
+	bool has_connections;
+	/* Of the last round. */
+	struct arena results;
+	struct map answering; /* The names of those members. */
+	bool is_settled, is_cut_off;
 
 	struct loop_timer timer;
 	enum due due;
 	/* With ROUND_CHECK, a difference in the kernel is the work of another program. */
 	enum { ROUND_NONE, ROUND_CHECK, ROUND_CHANGE } round;
-	struct worker *worker;
+	struct worker *worker; /* NULL: the mesh has not begun. */
 	struct loop_job job;
 	struct wg_kernel kernel; /* Of the worker during a round, as is `failure`. */
 	struct err *failure;
@@ -195,6 +204,7 @@ static void keep_key(struct wireguard *w)
 		.next = w->next.key,
 		.key_copied = w->mesh->key_copied,
 		.member_down = w->mesh->member_down,
+		.has_connections = w->has_connections,
 		.wall_s = loop_wall_ms(w->config->loop) / 1000,
 		.since_renewal_s =
 			w->renewed_ms == 0 ? INT64_MAX : (int64_t)(now_ms - w->renewed_ms) / 1000,
@@ -273,7 +283,7 @@ static void report_round(struct wireguard *w)
 	const struct wg_peers_plan *plan = &w->kernel.plan;
 	struct setup *setup = w->config->setup;
 
-	if (w->kernel.unsupported)
+	if (w->kernel.unsupported && wg_carries_pods(&w->site))
 		w->not_ready = WG_UNSUPPORTED;
 	else
 		w->not_ready = w->mesh == NULL ? NULL : w->mesh->misconfigured;
@@ -295,6 +305,25 @@ static void report_round(struct wireguard *w)
 	}
 }
 
+static void note_answers(struct wireguard *w)
+{
+	const bool *answers = w->kernel.plan.answers, was_cut_off = w->is_cut_off;
+
+	map_deinit(&w->answering);
+	arena_reset(&w->results);
+	for (size_t i = 0; answers != NULL && i < w->mesh->member_count; i++) {
+		char *name = arena_strdup(&w->results, w->mesh->members[i].name);
+
+		if (answers[i])
+			map_set(&w->answering, BYTES_STR(name), name);
+	}
+	w->is_settled |= w->mesh != NULL && w->failure == NULL;
+	w->is_cut_off = w->failure != NULL || w->kernel.paths.is_cut_off;
+	if (w->is_cut_off != was_cut_off && w->round != ROUND_NONE && !w->closing.has_begun &&
+	    w->config->on_change != NULL)
+		w->config->on_change(w->config->data);
+}
+
 static void run_round(struct loop_job *job)
 {
 	struct wireguard *w = container_of(job, struct wireguard, job);
@@ -308,6 +337,7 @@ static void on_round_done(struct loop_job *job)
 	struct wireguard *w = container_of(job, struct wireguard, job);
 
 	report_round(w);
+	note_answers(w);
 	arena_reset(&w->kernel.arena);
 	w->round = ROUND_NONE;
 	if (w->closing.has_begun)
@@ -327,6 +357,14 @@ static void on_timer(struct loop_timer *timer)
 	if (w->mesh != NULL)
 		keep_key(w);
 	worker_submit(w->worker, &w->job, run_round, on_round_done);
+}
+
+static void hasten_round(struct wireguard *w, enum due due)
+{
+	if (w->synced && due > w->due) {
+		w->due = due;
+		schedule_round(w);
+	}
 }
 
 static void on_node(struct client_watch *watch, const struct client_event *event)
@@ -354,22 +392,42 @@ static void on_node(struct client_watch *watch, const struct client_event *event
 	case CLIENT_PROGRESS:
 		return;
 	}
-	if (w->synced && due > w->due) {
-		w->due = due;
-		schedule_round(w);
-	}
+	hasten_round(w, due);
 }
 
 /* ---- open and close ---- */
 
+static bool has_marker(const char *dir, const char *name)
+{
+	scoped_free char *marker = mem_printf("%s/%s", dir, name);
+
+	return access(marker, F_OK) == 0;
+}
+
+static struct err *write_marker(const char *dir, const char *name)
+{
+	scoped_free char *marker = mem_printf("%s/%s", dir, name);
+
+	TRY(dir_make(dir, 0755));
+	return file_write(marker, BYTES("", 0), 0600);
+}
+
+static struct err *remove_marker(const char *dir, const char *name)
+{
+	scoped_free char *marker = mem_printf("%s/%s", dir, name);
+
+	return unlink(marker) == 0 || errno == ENOENT
+		       ? NULL
+		       : err_errno(errno, "cannot remove '%s'", marker);
+}
+
 struct err *wireguard_remove(const char *dir)
 {
-	scoped_free char *marker = mem_printf("%s/" MARKER, dir);
 	scoped_buf rules = { 0 };
 	struct nft *nft;
 	struct err *e;
 
-	if (access(marker, F_OK) != 0)
+	if (!has_marker(dir, PODS_MARKER) && !has_marker(dir, COPIES_MARKER))
 		return NULL;
 	TRY(link_change_apply((struct link_change){ LINK_DEVICE, WG_DEVICE, .remove = true }));
 	TRY(wg_routes_remove());
@@ -380,9 +438,7 @@ struct err *wireguard_remove(const char *dir)
 	nft = nft_new(NULL);
 	e = nft_now(nft, buf_bytes(&rules));
 	nft_free(nft);
-	if (e == NULL && unlink(marker) != 0)
-		e = err_errno(errno, "cannot remove '%s'", marker);
-	return e;
+	return e ?: remove_marker(dir, COPIES_MARKER) ?: remove_marker(dir, PODS_MARKER);
 }
 
 static struct err *read_ranges(const char *text, struct wg_site *site)
@@ -406,58 +462,128 @@ static struct err *read_ranges(const char *text, struct wg_site *site)
 	return NULL;
 }
 
-struct err *wireguard_open(const struct network_config *config, const char *device,
-			   const struct cidr links[2], unsigned mtu, struct wireguard **ret)
+static struct err *prepare_for_pods(const struct network_config *config, struct wg_site *site)
 {
-	scoped_free char *marker = mem_printf("%s/" MARKER, config->dir);
+	TRY(read_ranges(config->keys->pod_cidr, site));
+	TRY(write_marker(config->dir, PODS_MARKER));
+	/* That of an earlier podNetwork would still accept packets from anyone. */
+	return link_change_apply((struct link_change){ LINK_DEVICE, ROUTES_VXLAN, .remove = true });
+}
+
+static struct err *prepare_for_copies(const struct network_config *config, unsigned link_mtu,
+				      struct wg_site *site)
+{
+	const bool v6 = host_is_v6(config->keys->address);
+
+	site->copies = wg_copy_address(site->name, v6);
+	site->mtu = wireguard_mtu(link_mtu, v6);
+	return has_marker(config->dir, PODS_MARKER) ? wireguard_remove(config->dir) : NULL;
+}
+
+struct err *wireguard_open(const struct network_config *config, const struct uplink *uplink,
+			   struct wireguard **ret)
+{
 	struct wg_site site = { .name = config->keys->name,
-				.device = device,
-				.links = { links[0], links[1] },
-				.mtu = mtu };
+				.device = uplink->device,
+				.links = { uplink->links[0], uplink->links[1] },
+				.mtu = uplink->mtu };
 	struct wireguard *w;
 
-	*ret = NULL;
-	if (network_keys_backend(config->keys) != NETWORK_WIREGUARD)
-		return wireguard_remove(config->dir);
-	TRY(read_ranges(config->keys->pod_cidr, &site));
-	TRY(dir_make(config->dir, 0755));
-	TRY(file_write(marker, BYTES("", 0), 0600));
-	/* That of an earlier podNetwork would still accept packets from anyone. */
-	TRY(link_change_apply((struct link_change){ LINK_DEVICE, ROUTES_VXLAN, .remove = true }));
+	if (network_keys_backend(config->keys) == NETWORK_WIREGUARD)
+		TRY(prepare_for_pods(config, &site));
+	else
+		TRY(prepare_for_copies(config, uplink->link_mtu, &site));
 	w = *ret = NEW(struct wireguard);
 	w->config = config;
 	w->site = site;
 	w->kernel.site = &w->site;
-	run_round(&w->job);
+	if (wg_carries_pods(&site))
+		run_round(&w->job);
 	return NULL;
 }
 
-void wireguard_start(struct wireguard *w, struct nft *nft)
+static void begin_mesh(struct wireguard *w)
 {
 	const struct network_config *c = w->config;
 
-	w->nft = nft;
-	nft_keep(nft, NFT_TABLE_WIREGUARD, restore_rules, w);
+	nft_keep(w->nft, NFT_TABLE_WIREGUARD, restore_rules, w);
 	write_rules(w);
 	if (c->clock != NULL)
 		w->events = events_open(c->client, c->clock, "wireguard", w->site.name);
 	w->worker = worker_new(c->loop, "wireguard");
 	loop_timer_init(&w->timer, c->loop, on_timer);
-	on_round_done(&w->job);
+	if (wg_carries_pods(&w->site)) {
+		on_round_done(&w->job);
+	} else {
+		w->round = ROUND_CHANGE;
+		worker_submit(w->worker, &w->job, run_round, on_round_done);
+	}
 	w->watch = (struct client_watch){ .target = { "", "v1", "nodes", "", "", "" },
 					  .only_changes_of = WG_NODE_FIELDS,
 					  .on_event = on_node };
 	client_watch(c->client, &w->watch);
 }
 
+void wireguard_start(struct wireguard *w, struct nft *nft)
+{
+	w->nft = nft;
+	if (wg_carries_pods(&w->site))
+		begin_mesh(w);
+}
+
 const char *wireguard_not_ready(const struct wireguard *w)
 {
-	return w == NULL ? NULL : w->not_ready;
+	return w->not_ready;
+}
+
+/* A node that shows a key must answer, also without volumes: a node that is cut off tries it. */
+void wireguard_set_partners(struct wireguard *w, const char *const *names, size_t count,
+			    bool has_connections)
+{
+	scoped_err struct err *e = NULL;
+
+	w->has_connections = has_connections;
+	if (wg_nodes_set_partners(&w->nodes, names, count))
+		hasten_round(w, DUE_NODES);
+	if (w->worker != NULL || (count == 0 && !has_marker(w->config->dir, COPIES_MARKER)))
+		return;
+	e = write_marker(w->config->dir, COPIES_MARKER);
+	if (e != NULL)
+		log_warn("a reset may leave the device " WG_DEVICE " behind", LOG_ERR(e));
+	begin_mesh(w);
+}
+
+const struct ip *wireguard_copy_address(const struct wireguard *w)
+{
+	return &w->site.copies;
+}
+
+bool wireguard_guards_copies(const struct wireguard *w)
+{
+	return w->is_settled && !wg_carries_pods(&w->site);
+}
+
+struct wg_contact wireguard_contact(const struct wireguard *w, const char *node)
+{
+	const struct wg_node *row = map_get(&w->nodes.rows, BYTES_STR(node));
+
+	if (row == NULL || !(w->is_settled || w->is_cut_off))
+		return (struct wg_contact){ 0 };
+	return (struct wg_contact){ true, row->takes_copies,
+				    map_get(&w->answering, BYTES_STR(node)) != NULL };
+}
+
+bool wireguard_is_cut_off(const struct wireguard *w)
+{
+	return w->is_cut_off;
 }
 
 void wireguard_close(struct wireguard *w, void (*closed)(void *data), void *data)
 {
 	closing_begin(&w->closing, closed, data);
+	loop_later(w->config->loop, &w->end, on_end);
+	if (w->worker == NULL)
+		return;
 	client_unwatch(w->config->client, &w->watch);
 	nft_keep(w->nft, NFT_TABLE_WIREGUARD, NULL, NULL);
 	loop_timer_stop(&w->timer);
@@ -465,7 +591,6 @@ void wireguard_close(struct wireguard *w, void (*closed)(void *data), void *data
 	w->events = NULL;
 	if (w->publication != NULL)
 		w->publication->owner = NULL;
-	loop_later(w->config->loop, &w->end, on_end);
 }
 
 void wireguard_free(struct wireguard *w)
@@ -477,6 +602,8 @@ void wireguard_free(struct wireguard *w)
 	wg_kernel_deinit(&w->kernel);
 	wg_mesh_free(w->mesh);
 	wg_nodes_deinit(&w->nodes);
+	map_deinit(&w->answering);
+	arena_deinit(&w->results);
 	buf_deinit(&w->rules);
 	err_free(w->failure);
 	explicit_bzero(w, sizeof(*w));

@@ -8,6 +8,7 @@
 
 #include "agent/network/pod/cni.h"
 #include "agent/network/proxy/proxy.h"
+#include "agent/storage/replicated/transport.h"
 
 #define ADMIT "ct mark set ct mark or " PROXY_MARK_ADMITTED " accept"
 
@@ -53,7 +54,8 @@ void filter_rules_write(const struct replicated_record *const *records, size_t c
 				add_rule(out, "leaving", "daddr", c->address, c->port, "drop");
 			} else if (strcmp(r->writer, node) != 0) {
 				add_rule(out, "arriving", "saddr", r->writer_address, c->port,
-					 ADMIT);
+					 transport_is_tunnel(c) ? "iifname \"" WG_DEVICE "\" " ADMIT
+								: ADMIT);
 			} else {
 				add_rule(out, "leaving", "daddr", FILTER_OWN_ADDRESS, c->port,
 					 "drop");

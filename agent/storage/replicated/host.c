@@ -9,7 +9,9 @@
 #include "agent/storage/replicated/filter_rules.h"
 #include "agent/storage/replicated/replicated_impl.h"
 #include "api/machinery/space/disks.h"
+#include "api/machinery/tripod/volumes/replicated_closed.h"
 #include "base/os/directory.h"
+#include "base/os/kernel_module.h"
 
 const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
 				const char *kubelet_dir)
@@ -27,6 +29,13 @@ const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char 
 	if (is_behind_nat && strcmp(pod_network ?: "", "wireguard") != 0)
 		return "a node behind NAT needs podNetwork wireguard";
 	return kubelet_dir[0] == '\0' ? "kubeletDir is empty" : NULL;
+}
+
+const char *replicated_missing_protection(void)
+{
+	if (!kernel_module_is_available(CLOSED_FOR_WIREGUARD))
+		return CLOSED_FOR_WIREGUARD;
+	return kernel_module_is_available(CLOSED_FOR_INTEGRITY) ? NULL : CLOSED_FOR_INTEGRITY;
 }
 
 /* VOLUME.NUMBER, also as a draft. */

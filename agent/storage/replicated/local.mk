@@ -36,6 +36,8 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/snapshot.h \
 	agent/storage/replicated/step.c \
 	agent/storage/replicated/step.h \
+	agent/storage/replicated/transport.c \
+	agent/storage/replicated/transport.h \
 	agent/storage/replicated/users.c \
 	agent/storage/replicated/users.h \
 	agent/storage/replicated/volume.c \
@@ -50,6 +52,7 @@ tests_unit_replicated_check_replicated_SOURCES = \
 	tests/unit/replicated/model.c \
 	tests/unit/replicated/model.h \
 	tests/unit/replicated/simulation.c \
-	tests/unit/replicated/steps.c
+	tests/unit/replicated/steps.c \
+	tests/unit/replicated/transport.c
 tests_unit_replicated_check_replicated_LDADD = tests/lib/libtest.a ctrl/libctrl.a $(DAEMON_LIBS)
 $(tests_unit_replicated_check_replicated_OBJECTS): proto/out/k8s.stamp

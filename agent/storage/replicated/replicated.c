@@ -4,13 +4,16 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "replicated"
+#include "agent/network/wireguard/wireguard.h"
 #include "agent/storage/replicated/replicated_impl.h"
 #include "api/machinery/space/disks.h"
 #include "api/machinery/tripod/kept_volume.h"
+#include "api/machinery/tripod/volumes/replicated_closed.h"
 #include "base/array.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/os/directory.h"
+#include "base/os/kernel_module.h"
 
 #define STORAGE_PART     "storage for replicated volumes"
 #define MEASURE_MS       300000
@@ -32,6 +35,29 @@ METRIC_WITH(syncing_bytes, .name = "tripod_replicated_syncing_bytes",
 	    .help = "Upper bound of what the syncing copies on this node still lack",
 	    .type = METRIC_GAUGE_TYPE, .on_use = true);
 
+static void update_partners(const struct replicated *r)
+{
+	const char *node = r->config.keys->name;
+	scoped_arena a = { 0 };
+	const char **names = arena_alloc(&a, (r->volumes.count + 1) * (REPLICATED_COPIES_MAX + 1) *
+						     sizeof(*names));
+	bool has_connections = false;
+	size_t count = 0;
+
+	MAP_FOR(const struct replicated_volume, v, &r->volumes) {
+		const char *writer = v->record.writer;
+
+		has_connections |= writer[0] != '\0' || v->knowledge == RECORD_UNKNOWN;
+		if (writer[0] != '\0' && strcmp(writer, node) != 0)
+			names[count++] = writer;
+		COPIES_FOR(c, &v->record)
+			if (strcmp(c->node, node) != 0)
+				names[count++] = c->node;
+	}
+	if (r->has_wireguard && r->state != NODE_CLOSING)
+		wireguard_set_partners(r->config.wireguard, names, count, has_connections);
+}
+
 void replicated_records_changed(struct replicated *r)
 {
 	int64_t copies[COPY_REMOVED + 1] = { 0 }, unhealthy = 0, lacking = 0;
@@ -51,6 +77,7 @@ void replicated_records_changed(struct replicated *r)
 	metric_set(&unhealthy_volumes, unhealthy);
 	metric_set(&syncing_bytes, lacking);
 	port_filter_update(r);
+	update_partners(r);
 }
 
 void replicated_wake_all(struct replicated *r)
@@ -108,7 +135,19 @@ void replicated_set_address(struct replicated *r, const struct ip *address)
 	replicated_wake_all(r);
 }
 
+bool replicated_has_wireguard(const struct replicated *r)
+{
+	return r->has_wireguard;
+}
+
 /* ---- free space ---- */
+
+const char *replicated_why_closed(const struct replicated *r)
+{
+	if (r->missing_module != NULL)
+		return r->missing_module;
+	return wireguard_is_cut_off(r->config.wireguard) ? CLOSED_FOR_SILENCE : NULL;
+}
 
 static void on_measured(struct job_process *p, const struct job_result *result)
 {
@@ -182,6 +221,8 @@ int64_t replicated_free_bytes(struct replicated *r, int64_t kept_bytes)
 {
 	size_t in_use = 0;
 
+	if (replicated_why_closed(r) != NULL)
+		return 0;
 	MAP_FOR(const struct replicated_volume, v, &r->volumes)
 		in_use += !is_kept(v);
 	return in_use < REPLICATED_PORTS ? max(measure_unused(r) + kept_bytes, 0) : 0;
@@ -242,12 +283,17 @@ struct replicated *replicated_open(const struct replicated_config *config)
 			     : mem_printf("%s/" REPLICATED_CLASS, config->keys->dir);
 	r->run_dir = mem_printf(REPLICATED_RUN_DIR "/%s", config->keys->name);
 	r->selector = mem_strdup(replicated_selector(&a, config->keys->name));
+	r->has_wireguard = kernel_module_is_available("wireguard");
+	r->missing_module = replicated_missing_protection();
+	if (r->has_wireguard && wireguard_copy_address(config->wireguard)->len != 0)
+		ip_text(wireguard_copy_address(config->wireguard), r->tunnel_address);
 	r->measure = (struct job_process){ PROCESS_INHERITED, .done = on_measured };
 	loop_timer_init(&r->measure_timer, config->loop, on_measure);
 	replicated_space_changed(r);
 	dir = opendir(r->run_dir);
 	DIR_FOR(d, dir)
 		replicated_volume_need(r, d->d_name);
+	update_partners(r);
 	r->watch = (struct client_watch){ .target = { "tripod.io", "v1", "replicatedvolumes", "",
 						      "", "" },
 					  .label_selector = r->selector,

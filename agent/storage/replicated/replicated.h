@@ -16,12 +16,14 @@
 struct csi_driver;
 struct nft;
 struct replicated;
+struct wireguard;
 struct replicated_config {
 	/* All borrowed. */
 	struct loop *loop;
 	struct client *client;
 	struct setup *setup;
 	struct nft *nft;
+	struct wireguard *wireguard;
 	const struct config_agent *keys; /* See config_agent.h. */
 	bool (*is_in_use)(void *data, const char *volume);
 	/* Fails the pods that have the volume mounted. True: all their processes have got SIGKILL. */
@@ -33,6 +35,10 @@ struct replicated_config {
 struct replicated *replicated_open(const struct replicated_config *config);
 /* At which other nodes reach this one. Nothing happens to a volume before the first call. */
 void replicated_set_address(struct replicated *r, const struct ip *address);
+/* Whether the Node should declare WG_COPIES_FEATURE. */
+bool replicated_has_wireguard(const struct replicated *r);
+/* The value of REPLICATED_CLOSED_NOTE, a constant; NULL = the node takes new copies. */
+const char *replicated_why_closed(const struct replicated *r);
 /* For new copies, if kept volumes with so many bytes make room. */
 int64_t replicated_free_bytes(struct replicated *r, int64_t kept_bytes);
 struct space_storage;
@@ -58,6 +64,8 @@ void replicated_close(struct replicated *r, void (*closed)(void *data), void *da
 /* Why a node cannot have replicated volumes; NULL if it can. */
 const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
 				const char *kubelet_dir);
+/* The module without which it takes no new copies, but keeps its volumes running; NULL = none. */
+const char *replicated_missing_protection(void);
 /* What copies may take of a directory's file system. They leave enough that no pod is evicted.
  * Negative: so much must be freed before they get anything. */
 int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_bytes);

@@ -5,6 +5,7 @@
 
 #include "agent/storage/replicated/kernel/kernel.h"
 #include "agent/storage/replicated/replicated.h"
+#include "agent/storage/replicated/transport.h"
 #include "base/closing.h"
 #include "base/map.h"
 #include "net/loop/loop_process.h"
@@ -40,6 +41,7 @@ struct replicated_volume {
 	struct client_call call;
 	struct buf body;
 	struct volume_memory memory;
+	struct transport_memory transport;
 	struct job_process lanes[LANES];
 	struct loop_timer tick;
 	/* Of the last step. */
@@ -59,6 +61,9 @@ struct replicated {
 	enum { NODE_WORKING, NODE_SHUTTING_DOWN, NODE_CLOSING } state;
 	char *storage, *run_dir, *selector;
 	char address[IP_TEXT_MAX];
+	char tunnel_address[IP_TEXT_MAX]; /* "" = there is no choice; see transport.h. */
+	bool has_wireguard;
+	const char *missing_module; /* Without which the node takes no new copies; NULL = none. */
 	struct client_watch watch;
 	bool is_listed; /* The watch has named all volumes. */
 	struct map volumes;

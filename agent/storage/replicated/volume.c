@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "replicated"
+#include "agent/network/wireguard/wireguard.h"
 #include "agent/storage/replicated/replicated_impl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -206,6 +207,20 @@ static bool may_check(const struct replicated_volume *v)
 	return checks < CHECKS_MAX;
 }
 
+/* Without the routes of WireGuard, a connection to such an address would take the default route. */
+static struct err *check_route(const struct replicated_volume *v, const struct volume_job *job)
+{
+	if (job->type != JOB_CONNECT || job->address.len == 0 ||
+	    wireguard_guards_copies(v->all->config.wireguard))
+		return NULL;
+	COPIES_FOR(c, &v->record)
+		if (c->session == job->session && transport_is_tunnel(c))
+			return err_new(ERR_UNAVAILABLE,
+				       "the copy on node %s needs WireGuard, which is not set up",
+				       c->node);
+	return NULL;
+}
+
 static void start_job(struct replicated_volume *v, const struct volume_job *job)
 {
 	scoped_free struct job_request *request = replicated_new_request(v->all, job, v->name);
@@ -225,7 +240,8 @@ static void start_job(struct replicated_volume *v, const struct volume_job *job)
 		describe_source(find_source(v), request);
 	v->lanes[lane].done = on_job;
 	v->lanes[lane].data = v;
-	e = job_process_start(&v->lanes[lane], v->all->config.loop, v->lock, request);
+	e = check_route(v, job)
+		    ?: job_process_start(&v->lanes[lane], v->all->config.loop, v->lock, request);
 	if (e != NULL)
 		end_job(v, job, &(struct job_result){ e->message });
 	else if (lane == LANE_STORAGE)
@@ -314,6 +330,25 @@ static uint64_t next_tick_ms(const struct replicated_volume *v, const struct vol
 	return ms;
 }
 
+static void choose_transport(struct replicated_volume *v, struct volume_view *view)
+{
+	const struct replicated *r = v->all;
+	const struct volume_copy *own = replicated_copy_on(&v->record, view->node);
+	struct transport_view t = { &v->record, view->node, r->address,
+				    .may_write = view->may_write, .now_ms = view->now_ms };
+
+	if (r->tunnel_address[0] == '\0')
+		return;
+	t.writer = wireguard_contact(r->config.wireguard, v->record.writer);
+	for (size_t i = 0; i < v->record.count; i++)
+		t.holders[i] = wireguard_contact(r->config.wireguard, v->record.copies[i].node);
+	for (size_t i = 0; own != NULL && i < view->facts->gate_count; i++)
+		t.has_own_gate |= view->facts->gates[i].session == own->session;
+	if (transport_chooses_tunnel(&t))
+		view->copy_address = r->tunnel_address;
+	view->outdated_session = transport_find_outdated(&t, &v->transport);
+}
+
 /* *ret_ms: until the next tick; 0 if this node has nothing to do with the volume. */
 static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 {
@@ -340,9 +375,11 @@ static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 	for (enum lane i = 0; i < LANES; i++)
 		view.is_busy[i] = job_process_is_busy(&v->lanes[i], v->lock, i);
 	TRY(array_observe(&k, &facts));
-	facts.exported_session = view.is_busy[LANE_EXPORT]
-					 ? EXPORT_BROKEN
-					 : fabric_exported(&k, r->address, v->port);
+	choose_transport(v, &view);
+	facts.exported_session =
+		view.is_busy[LANE_EXPORT]
+			? EXPORT_BROKEN
+			: fabric_exported(&k, view.copy_address ?: r->address, v->port);
 	volume_step(&view, &v->memory, &effects);
 	v->has_devices = facts_have_devices(&facts) || facts.exported_session != 0 ||
 			 view.is_busy[LANE_ARRAY] || view.is_busy[LANE_EXPORT];

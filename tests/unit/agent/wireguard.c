@@ -15,7 +15,7 @@
 struct node {
 	int number, key;
 	const char *key_text, *address, *external, *pods;
-	bool nat, down, label;
+	bool nat, down, label, is_old;
 };
 
 struct world {
@@ -27,6 +27,7 @@ struct world {
 	struct wg_peer device[10]; /* By key. */
 	int64_t now_s;
 	bool sessions_lost;
+	struct ip copies; /* As in the site. */
 };
 #define scoped_world __attribute__((cleanup(world_deinit))) struct world
 
@@ -49,9 +50,12 @@ static struct cidr network(const char *text)
 static bool put_node(struct world *w, struct node n)
 {
 	const struct wg_key key = { { (uint8_t)(n.key != 0 ? n.key : n.number) } };
+	static const struct cidr none;
 	const struct wg_site site = { .name = "n1",
 				      .links = { network("192.168.1.0/24") },
-				      .ranges = { network("10.244.0.0/16") } };
+				      .ranges = { w->copies.len == 0 ? network("10.244.0.0/16")
+								     : none },
+				      .copies = w->copies };
 	struct arena *a = &w->a;
 	scoped_buf text = { 0 };
 	struct value v;
@@ -66,14 +70,14 @@ static bool put_node(struct world *w, struct node n)
 			a,
 			"{'metadata':{'name':'n%d','labels':{'%s':''},'annotations':{'%s':'%s'}},"
 			"'spec':{'podCIDRs':['%s'],'taints':[{'key':'%s'}]},"
-			"'status':{'declaredFeatures':['%s'],'addresses':["
+			"'status':{'declaredFeatures':['%s','%s'],'addresses':["
 			"{'type':'InternalIP','address':'%s'},{'type':'ExternalIP','address':'%s'}]"
 			"}}",
 			n.number, n.label ? WG_RELAY_LABEL : "a", WG_KEY_NOTE,
 			n.key_text != NULL ? n.key_text : arena_text(a, buf_bytes(&text)),
 			n.pods != NULL ? n.pods : arena_printf(a, "10.244.%d.0/24", n.number),
 			n.down ? "node.kubernetes.io/unreachable" : "a",
-			n.nat ? "TripodTunnel" : "A", n.address,
+			n.nat ? "TripodTunnel" : "A", n.is_old ? "B" : WG_COPIES_FEATURE, n.address,
 			n.external != NULL ? n.external : ""));
 	changed = wg_nodes_put(&w->nodes, &v);
 	wg_mesh_free(w->mesh);
@@ -365,6 +369,94 @@ TEST(wireguard, nodes_behind_nat_use_the_relay_unless_they_have_a_session)
 	CHECK_INT(owner_of(&w, "10.244.2.7"), 3);
 }
 
+TEST(wireguard, without_pods_a_peer_gets_its_internal_ip_and_its_address_for_copies)
+{
+	static const struct {
+		struct node peer;
+		size_t owner, faults;
+	} cases[] = {
+		{ { 3, .external = "203.0.113.3" }, 3 },
+		{ { 3, .key_text = "" }, 0 },
+		{ { 3, .key = 2 }, 0, 1 },
+		{ { 3, .address = "192.0.2.2" }, 0, 1 },
+		{ { 3, .address = "192.168.1.1" }, 0, 1 },
+		{ { 3, .address = "2001:db8::3" }, 0, 1 },
+		{ { 3, .address = "245.235.167.222" }, 0, 1 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_world w = { .copies = wg_copy_address("n1", false) };
+
+		PUT(&w, 1);
+		PUT(&w, 2);
+		put_node(&w, cases[i].peer);
+		run_round(&w, 0);
+		CHECK(w.mesh->misconfigured == NULL);
+		CHECK_INT(w.mesh->fault_count, cases[i].faults);
+		CHECK_INT(owner_of(&w, "245.235.167.222"), 2);
+		CHECK_INT(owner_of(&w, "192.0.2.2"), 2);
+		CHECK_INT(owner_of(&w, "10.244.2.1"), 0);
+		CHECK_INT(owner_of(&w, "245.235.165.33"), cases[i].owner);
+		CHECK_STR(endpoint_of(&w, 3), cases[i].owner != 0 ? "192.0.2.3:8474" : "");
+	}
+}
+
+TEST(wireguard, two_names_with_one_address_for_copies_do_not_share_it)
+{
+	scoped_world w = { .copies = wg_copy_address("n1", false) };
+
+	PUT(&w, 1);
+	PUT(&w, 3384, .key = 2, .address = "192.0.2.2");
+	PUT(&w, 8877, .key = 3, .address = "192.0.2.3");
+	CHECK_INT(w.mesh->member_count, 1);
+	CHECK_INT(w.mesh->fault_count, 1);
+}
+
+TEST(wireguard, a_node_is_cut_off_if_a_partner_stays_silent_and_no_node_answers)
+{
+	static const struct {
+		bool is_cut_off;
+		struct node partner;
+		int failures;
+		bool other_answers;
+	} cases[] = {
+		{ true, { 2 }, 4 },
+		{ false, { 2 }, 3 },
+		{ false, { 2 }, 4, .other_answers = true },
+		{ false, { 2, .down = true }, 4 },
+		{ false, { 2, .is_old = true }, 4 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_world w = { .copies = wg_copy_address("n1", false) };
+
+		CHECK(wg_nodes_set_partners(&w.nodes, (const char *[]){ "n2", "n2" }, 2));
+		CHECK(!wg_nodes_set_partners(&w.nodes, (const char *[]){ "n2" }, 1));
+		PUT(&w, 1);
+		put_node(&w, cases[i].partner);
+		PUT(&w, 3);
+		run_round(&w, 0);
+		CHECK_INT(w.device[2].keepalive_s, cases[i].partner.is_old ? 0 : WG_KEEPALIVE_S);
+		CHECK_INT(w.device[3].keepalive_s, 0);
+		if (cases[i].other_answers)
+			shake_hands(&w, 3, "192.0.2.3");
+		for (int k = 0; k < cases[i].failures; k++)
+			send_in_vain(&w, 2, 148);
+		CHECK(!w.plan.answers[0]);
+		CHECK_INT(w.plan.answers[1], cases[i].other_answers);
+		CHECK_INT(w.paths.is_cut_off, cases[i].is_cut_off);
+		/* The loss of its copies does not open it again, but any answer does. */
+		CHECK(wg_nodes_set_partners(&w.nodes, NULL, 0));
+		PUT(&w, 1);
+		run_round(&w, 2);
+		CHECK_INT(w.paths.is_cut_off, cases[i].is_cut_off);
+		CHECK_INT(w.device[3].keepalive_s, cases[i].is_cut_off ? WG_KEEPALIVE_S : 0);
+		shake_hands(&w, 3, "192.0.2.3");
+		run_round(&w, 2);
+		CHECK(!w.paths.is_cut_off);
+	}
+}
+
 TEST(wireguard, thousands_of_peers_and_networks_are_split_into_messages)
 {
 	const struct cidr c = network("fd00::1");
@@ -402,7 +494,7 @@ TEST(wireguard, the_device_takes_a_new_key_only_when_the_node_shows_it)
 		enum wg_renewal_action action;
 		int days_left;
 		uint8_t shown, next;
-		bool down, copied, nat;
+		bool down, copied, nat, connected;
 		int since_s;
 	} cases[] = {
 		{ WG_KEY_KEEP, 30, 1 },
@@ -422,6 +514,9 @@ TEST(wireguard, the_device_takes_a_new_key_only_when_the_node_shows_it)
 		{ WG_KEY_PUBLISH, 30, 2, .nat = true, .since_s = 59 },
 		{ WG_KEY_PUBLISH, 30, 2, .nat = true, .down = true, .since_s = 60 },
 		{ WG_KEY_PUBLISH, 30, 2, .since_s = 60 },
+		{ WG_KEY_KEEP, -400, 1, .connected = true },
+		{ WG_KEY_RENEW, -NOW_S / DAY_S, 1, .connected = true }, /* No annotation. */
+		{ WG_KEY_RENEW, 30, 1, .copied = true, .connected = true, .since_s = 60 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -433,6 +528,7 @@ TEST(wireguard, the_device_takes_a_new_key_only_when_the_node_shows_it)
 					      .next = { { cases[i].next } },
 					      .key_copied = cases[i].copied,
 					      .member_down = cases[i].down,
+					      .has_connections = cases[i].connected,
 					      .wall_s = NOW_S,
 					      .since_renewal_s = cases[i].since_s };
 

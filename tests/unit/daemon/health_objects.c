@@ -265,6 +265,30 @@ static const struct health_case workloads[] = {
 	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {claim: s/c, content: ext4, phase: "
 						    "Healthy, ownConnection: Loop}}]"),
 	  "warning volume s/c", "stalls" },
+#define HOLDER(name, notes, features)                                                              \
+	"{metadata: {name: " name ", annotations: {" notes                                         \
+	"}}, status: {declaredFeatures: [" features                                                \
+	"], addresses: [{address: 10.0.0.2}], conditions: [{type: Ready, status: 'True'}]}}"
+#define CLOSED(why) HOLDER("b", "tripod.io/replicated-closed: " why, "")
+#define COPY_AT(address, writer, holder)                                                           \
+	OBJECTS("nodes: [" HOLDER(                                                                 \
+		"a", "", "TripodWireGuard") ", " holder                                            \
+					    "], replicatedvolumes: [{" META(                       \
+						    OLD) "status: {claim: s/c, writer: '" writer   \
+							 "', copies: [{node: b, address: " address \
+							 "}]}}]")
+	{ OBJECTS("nodes: [" CLOSED("wireguard") "]"), "" },
+	{ COPY_AT("244.0.0.2", "a", HOLDER("b", "", "TripodWireGuard")), "" },
+	{ COPY_AT("10.0.0.2", "b", HOLDER("b", "", "")), "" },
+	{ COPY_AT("10.0.0.2", "", HOLDER("b", "", "")), "" },
+	{ COPY_AT("10.0.0.2", "a", HOLDER("b", "", "")), "warning volume s/c", "upgrade node b" },
+	{ COPY_AT("10.0.0.2", "a", HOLDER("b", "", "TripodWireGuard")), "warning volume s/c",
+	  "8474/UDP" },
+	{ COPY_AT("10.0.0.2", "a", CLOSED("wireguard")), "warning volume b; warning volume s/c",
+	  "give node b a kernel" },
+	{ COPY_AT("244.0.0.2", "a", CLOSED("dm-integrity")), "warning volume b",
+	  "module dm-integrity" },
+	{ COPY_AT("244.0.0.2", "a", CLOSED("unreachable")), "warning volume b", "8474/UDP" },
 };
 
 TEST(health, explains_workloads_and_volumes)

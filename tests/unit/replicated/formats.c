@@ -187,6 +187,13 @@ TEST(replicated_filter, admits_only_the_writer_and_takes_only_addresses)
 	CHECK_STR(rules_of(&a, status, "b"),
 		  RULE("arriving ip6 saddr fd00::1 tcp dport 10601 ct mark set ct mark "
 		       "or " PROXY_MARK_ADMITTED " accept") RULE("arriving drop"));
+	CHECK_STR(rules_of(&a,
+			   "'writer':'a','writerAddress':'10.0.0.1'," COPIES(
+				   "", ",'address':'245.98.46.233','port':10601"),
+			   "b"),
+		  RULE("arriving ip saddr 10.0.0.1 tcp dport 10601 iifname \"tripod-wg\" ct mark "
+		       "set ct mark "
+		       "or " PROXY_MARK_ADMITTED " accept") RULE("arriving drop"));
 }
 
 /* Later releases must read this. */

@@ -34,7 +34,7 @@ static bool is_node(const struct check *c)
 	return c->agent != NULL || c->master == NULL;
 }
 
-static size_t list_ports(const struct check *c, struct port ports[PORTS_MAX])
+static size_t list_ports(struct check *c, struct port ports[PORTS_MAX])
 {
 	const struct config_agent *agent = c->agent;
 	const struct config *master = c->master;
@@ -61,6 +61,10 @@ static size_t list_ports(const struct check *c, struct port ports[PORTS_MAX])
 	/* Nodes behind NAT call from any address. */
 	if (agent != NULL && !agent->tunnel && strcmp(agent->pod_network, "wireguard") == 0)
 		ports[n++] = (struct port){ WG_PORT, PROTOCOL_UDP, false };
+	/* For copies of volumes. A running agent reports it once a volume needs the port. */
+	else if (!c->is_for_agent && (agent == NULL || !agent->tunnel) &&
+		 check_replication_obstacle(c) == NULL)
+		ports[n++] = (struct port){ WG_PORT, PROTOCOL_UDP, true };
 	ports[n++] = (struct port){ agent != NULL ? agent->ingress_http : 80, PROTOCOL_TCP, false };
 	ports[n++] =
 		(struct port){ agent != NULL ? agent->ingress_https : 443, PROTOCOL_TCP, false };

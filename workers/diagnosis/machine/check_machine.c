@@ -18,6 +18,7 @@
 #include "agent/node/preflight/preflight.h"
 #include "agent/runtime/cri/cri.h"
 #include "agent/storage/replicated/replicated.h"
+#include "api/machinery/tripod/volumes/replicated_closed.h"
 #include "base/ip.h"
 #include "base/os/directory.h"
 #include "base/os/disk_space.h"
@@ -454,14 +455,20 @@ static void tolerate_in_plan(struct check *c, size_t first)
 	}
 }
 
+const char *check_replication_obstacle(struct check *c)
+{
+	const struct config_agent *agent = c->agent;
+
+	return agent != NULL ? replicated_obstacle(&c->arena, agent->tunnel, agent->pod_network,
+						   agent->kubelet_dir)
+			     : replicated_obstacle(&c->arena, false, NULL, "/var/lib/kubelet");
+}
+
 /* Most clusters do without these volumes, so only a node that is configured for them gets a warning. */
 static void check_replication(struct check *c)
 {
 	const struct config_agent *agent = c->agent;
-	const char *why = agent != NULL
-				  ? replicated_obstacle(&c->arena, agent->tunnel,
-							agent->pod_network, agent->kubelet_dir)
-				  : replicated_obstacle(&c->arena, false, NULL, "/var/lib/kubelet");
+	const char *why = check_replication_obstacle(c), *module = replicated_missing_protection();
 	const bool is_wanted =
 		agent != NULL && strcmp(agent->replicated_storage ?: "none", "none") != 0;
 	scoped_err struct err *e = NULL;
@@ -471,7 +478,15 @@ static void check_replication(struct check *c)
 		e = preflight_try_array();
 	if (e != NULL)
 		why = e->message;
-	if (why == NULL)
+	/* Doctor learns this from the Node, and knows whether the cluster has such volumes. */
+	if (why == NULL && module != NULL)
+		check_add(c,
+			  c->is_for_agent || (c->planned && !is_wanted) ? FINDING_OK
+									: FINDING_WARNING,
+			  "replication", CLOSED_MODULE_ADVICE,
+			  "the node takes no new copies of volumes: its kernel lacks the module %s",
+			  module);
+	else if (why == NULL)
 		check_add(c, FINDING_OK, "replication", "", "the node can have replicated volumes");
 	else
 		check_add(c, is_wanted ? FINDING_WARNING : FINDING_OK, "replication",

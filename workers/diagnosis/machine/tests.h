@@ -38,6 +38,7 @@ void check_add(struct check *c, enum finding_level level, const char *subject, c
 void check_machine(struct check *c);
 /* Whether the lack of VXLAN's module or port is a finding. */
 bool check_expects_vxlan(const struct check *c);
+const char *check_replication_obstacle(struct check *c); /* See replicated_obstacle. */
 /* Does a process run with this configuration file as an argument? */
 bool check_is_running(const char *config);
 /* check_pods.c: the tests of agent/node/preflight. */
