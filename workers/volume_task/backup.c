@@ -50,6 +50,7 @@ static struct err *open_source(struct backup *b, const char *path, const struct 
 	TRY(task_volume_check_empty(&s->volume, &is_empty));
 	if (is_empty) {
 		value_set(t->a, answer, "skipped", value_bool(true));
+		value_set(t->a, answer, "empty", value_bool(true));
 		if (request == t->request)
 			return err_new(ERR_CONFLICT, EMPTY_MESSAGE);
 		drop_sibling(b, s, EMPTY_MESSAGE);

@@ -75,6 +75,8 @@ static void record_outcome(struct backup_repository *r, struct backup_claim *c,
 		value_remove(&r->state, "skips");
 		value_remove(&c->status, "skipped");
 	}
+	value_remove(&c->status, "empty");
+	value_take(a, &c->status, outcome, "empty");
 	backup_repository_count(r, "recorded");
 	value_take(a, &r->state, outcome, "node");
 	value_set_str(a, &r->state, "problem", message);
@@ -123,6 +125,8 @@ static struct value make_outcome(const struct backup_group *g, const struct back
 		value_set(a, &outcome, "unreachable", value_bool(true));
 	if (!is_done(answer) && is_skipped(answer) && m->claim.is_default)
 		value_set(a, &outcome, "skipped", value_bool(true));
+	if (!is_done(answer) && value_true(value_get(answer, "empty")))
+		value_set(a, &outcome, "empty", value_bool(true));
 	if (!is_done(answer))
 		return outcome;
 	value_set_str(a, &outcome, "state", "done");

@@ -131,6 +131,9 @@ TEST(volume_risk, is_neglect_only_if_the_owner_can_act)
 		{ NODES, STORED("a"), NOW_S, true },
 		{ NODES, STORED("z"), NOW_S, true },
 		{ NODES, "tripod.io/backup: 'off'", NOW_S, false },
+		{ NODES, "tripod.io/backup-status: '{\"skipped\":\"x\",\"empty\":true}'", NOW_S,
+		  false },
+		{ NODES, "tripod.io/backup-status: '{\"skipped\":\"x\"}'", NOW_S, true },
 		{ "[{metadata: {name: a}}]", "", NOW_S, false },
 	};
 

@@ -206,7 +206,7 @@ struct volume_risk volume_risk_assess(struct arena *a, const struct volume_index
 	decide_fates(&r);
 	r.is_neglected =
 		r.machine != NULL && !r.has_backup_elsewhere && !r.is_declined &&
-		index->node_count > 1 &&
+		index->node_count > 1 && !value_true(value_get(&status, "empty")) &&
 		index->now_s - read_time(claim, "metadata.creationTimestamp") > FIRST_BACKUP_S;
 	return r;
 }

@@ -47,7 +47,10 @@ struct volume_risk {
 	const char *machine;         /* The one on which the data depends; NULL = none. */
 	enum volume_fate with_machine, with_site;
 	bool is_declined; /* Its owner wants no backups. */
-	/* One machine would take everything, another could help, and no first backup is awaited. */
+	/*
+	 * One machine would take everything, another could help, no first backup is awaited, and the
+	 * last attempt has not found the volume empty.
+	 */
 	bool is_neglected;
 };
 struct volume_risk volume_risk_assess(struct arena *a, const struct volume_index *index,
