@@ -101,6 +101,7 @@ static struct node_space_facts measure_space(struct machine *m, struct arena *a)
 		.of[SPACE_FOR_IMAGES].path = m->runtime->image_dir ?: m->images_dir,
 		.of[SPACE_FOR_LOGS].path = m->logs_dir,
 		.has_unused_images = m->cri == NULL && images_has_unused(m->images),
+		.stores_backups = stored_backups_exist(m->config.keys->dir),
 	};
 
 	if (m->local_paths != NULL)
@@ -143,8 +144,6 @@ static void report_storage(struct machine *m, struct node_state *ret)
 				*copies = space_disk_of(&m->space.disks, SPACE_FOR_COPIES);
 
 	if (m->local_paths != NULL) {
-		local_paths_share_space(m->local_paths,
-					(int64_t)claims->accounts[SPACE_BYTES].kept);
 		ret->local_paths.free_bytes = local_paths_free_bytes(m->local_paths);
 		ret->local_paths.is_offered = ret->local_paths.free_bytes >= 0;
 	}
@@ -156,7 +155,9 @@ static void report_storage(struct machine *m, struct node_state *ret)
 		ret->kept_bytes =
 			min((int64_t)copies->accounts[SPACE_BYTES].kept, ret->copies.free_bytes);
 	}
-	ret->backups = (struct node_storage){ true, measure_room_for_backups(m) };
+	ret->backups =
+		(struct node_storage){ true, measure_room_for_backups(m),
+				       node_space_request_for_backups(&m->space, &m->state) };
 	ret->local_paths.request =
 		node_space_request(&m->space, &m->state, &facts, SPACE_FOR_CLAIMS);
 	ret->copies.request = node_space_request(&m->space, &m->state, &facts, SPACE_FOR_COPIES);

@@ -221,6 +221,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/backup/backup_place.c \
 	ctrl/volume/backup/backup_prune.c \
 	ctrl/volume/backup/backup_repository.c \
+	ctrl/volume/backup/backup_room.c \
 	ctrl/volume/backup/backup_take.c \
 	ctrl/volume/backup/backup_task.c \
 	ctrl/volume/backup/backups.h \
@@ -316,6 +317,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/volume_backups.c \
 	tests/unit/ctrl/volume_backups.h \
 	tests/unit/ctrl/volume_backups_on_nodes.c \
+	tests/unit/ctrl/volume_backups_room.c \
 	tests/unit/ctrl/fencing.c \
 	tests/unit/ctrl/gateway.c \
 	tests/unit/ctrl/gateway_guards.c \

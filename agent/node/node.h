@@ -80,7 +80,7 @@ struct node_state {
 	struct node_storage {
 		bool is_offered;
 		int64_t free_bytes;
-		const char *request; /* To purge its kept volumes; NULL = none. */
+		const char *request; /* To purge what the node keeps there; NULL = none. */
 	} local_paths, copies, backups;
 	int64_t kept_bytes;        /* A part of copies.free_bytes. */
 	const char *copies_closed; /* REPLICATED_CLOSED_NOTE; NULL = none. */

@@ -497,6 +497,7 @@ static struct value build_notes(struct arena *a, const struct value *notes,
 	note_text(a, notes, KEPT_LOCAL_PATH_ROOM_NOTE, state->local_paths.request, &changed);
 	note_text(a, notes, KEPT_REPLICATED_ROOM_NOTE, state->copies.request, &changed);
 	note_text(a, notes, REPLICATED_CLOSED_NOTE, state->copies_closed, &changed);
+	note_text(a, notes, BACKUP_STORE_ROOM_NOTE, state->backups.request, &changed);
 	note_text(a, notes, KEPT_LOW_SPACE_NOTE, state->low_space, &changed);
 	note_text(a, notes, SETUP_CAUSES_NOTE, state->setup_causes, &changed);
 	note_text(a, notes, AGENT_CRASHES_NOTE, state->crashes, &changed);

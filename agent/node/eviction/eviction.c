@@ -58,7 +58,9 @@ struct eviction {
 	struct eviction_observation seen[EVICTION_SIGNALS];
 	enum eviction_signal signal; /* The resource that is being reclaimed. */
 	struct eviction_survey survey;
-	enum { IDLE, REMOVING_IMAGES, REMOVING_LOGS, MEASURING_PODS } state;
+	enum { IDLE, REMOVING_IMAGES, REMOVING_LOGS, MEASURING_BACKUPS, MEASURING_PODS } state;
+	struct loop_job job;
+	struct stored_backups backups; /* Belongs to the job. */
 	/* The action for a disk that is under way. */
 	enum space_action action;
 	const struct space_account *account;
@@ -116,6 +118,7 @@ static void finish_close(struct eviction *e)
 	const struct closing closing = e->closing;
 
 	events_close(e->events);
+	stored_backups_deinit(&e->config.space->backups);
 	free(e->victim);
 	free(e);
 	closing_end(closing);
@@ -277,6 +280,23 @@ static void end_round(struct eviction *e)
 
 static void on_acted(void *data);
 
+static void run_measure_backups(struct loop_job *job)
+{
+	struct eviction *e = container_of(job, struct eviction, job);
+
+	stored_backups_measure(e->config.keys->dir, &e->backups);
+}
+
+static void on_backups_measured(struct loop_job *job)
+{
+	struct eviction *e = container_of(job, struct eviction, job);
+
+	stored_backups_deinit(&e->config.space->backups);
+	e->config.space->backups = e->backups;
+	e->backups = (struct stored_backups){ 0 };
+	on_acted(e);
+}
+
 /* Returns false if there is nothing to wait for. */
 static bool begin_action(struct eviction *e, const struct space_account *s, uint64_t device)
 {
@@ -290,6 +310,11 @@ static bool begin_action(struct eviction *e, const struct space_account *s, uint
 		finished_logs_remove(
 			&(struct finished_logs_request){ e->config.pods, e->config.counter, device,
 							 s->unit, space_lacking(s), on_acted, e });
+		return true;
+	}
+	if (e->action == SPACE_OFFER_BACKUPS) {
+		e->state = MEASURING_BACKUPS;
+		worker_submit(e->config.counter, &e->job, run_measure_backups, on_backups_measured);
 		return true;
 	}
 	if (e->action == SPACE_EVICT_EXCEEDING) {
@@ -433,7 +458,7 @@ void eviction_close(struct eviction *e, void (*closed)(void *data), void *data)
 	closing_begin(&e->closing, closed, data);
 	reclaim_images(e, NULL);
 	clock_timer_stop(&e->check_timer);
-	if (e->state == MEASURING_PODS || e->state == REMOVING_LOGS)
+	if (e->state != IDLE && e->state != REMOVING_IMAGES)
 		return;
 	clock_timer_init(&e->check_timer, e->config.clock, on_end);
 	clock_timer_start(&e->check_timer, 0);

@@ -11,7 +11,9 @@ agent_node_eviction_libeviction_a_SOURCES = \
 	agent/node/eviction/finished_logs.c \
 	agent/node/eviction/finished_logs.h \
 	agent/node/eviction/node_space.c \
-	agent/node/eviction/node_space.h
+	agent/node/eviction/node_space.h \
+	agent/node/eviction/stored_backups.c \
+	agent/node/eviction/stored_backups.h
 $(agent_node_eviction_libeviction_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 check_PROGRAMS += tests/unit/agent/check-eviction

@@ -48,6 +48,7 @@ static void add_use(struct space_account *s, const struct node_space_facts *fact
 	s->uses[use] = true;
 	s->keeps_images = facts->keys->images_high_percent == 100;
 	s->awaits_images = facts->has_unused_images;
+	s->stores_backups |= use == SPACE_FOR_NODE && facts->stores_backups;
 	s->is_erasing |= storage->is_erasing;
 	for (size_t i = 0; i < storage->kept_count; i++)
 		s->kept += storage->kept[i].amounts[s->unit];
@@ -129,6 +130,8 @@ static void follow_shortage(struct shortage *h, struct space_account *s, uint64_
 	s->short_ms = count_time(&h->since_ms, space_lacking(s) > 0, now_ms);
 	s->critical_ms = count_time(&h->critical_since_ms, is_critical, now_ms);
 	s->erasing_ms = count_time(&h->erasing_since_ms, s->is_erasing, now_ms);
+	s->offering_ms =
+		count_time(&h->offering_since_ms, space_need_of_backups(s).amount > 0, now_ms);
 }
 
 void node_space_follow_pressure(struct node_space *n, const struct eviction_thresholds *t,
@@ -139,6 +142,9 @@ void node_space_follow_pressure(struct node_space *n, const struct eviction_thre
 			struct space_account *s = &n->disks.items[i].accounts[unit];
 
 			apply_thresholds(s, t, &n->pressure);
+			s->backups = 0;
+			for (size_t k = 0; s->stores_backups && k < n->backups.count; k++)
+				s->backups += n->backups.repositories[k].amounts[unit];
 			s->awaits_victim = s->target > 0 && now_ms < n->cleanup_end_ms;
 			follow_shortage(&n->shortages[i][unit], s, now_ms);
 		}
@@ -195,4 +201,25 @@ const char *node_space_request(const struct node_space *n, struct arena *a,
 	if (request == NULL && facts->of[use].lacks_ports && !facts->of[use].is_erasing)
 		return SPACE_REQUEST_ANY;
 	return request;
+}
+
+const char *node_space_request_for_backups(const struct node_space *n, struct arena *a)
+{
+	const struct stored_backups *b = &n->backups;
+
+	for (size_t unit = 0; unit < SPACE_UNITS; unit++) {
+		const struct space_account *s = &n->disks.items[SPACE_FOR_NODE].accounts[unit];
+		const struct space_need need = space_need_of_backups(s);
+		struct space_item *items;
+
+		if (n->shortages[SPACE_FOR_NODE][unit].reached <= SPACE_OFFER_BACKUPS ||
+		    !space_would_help(need, s->backups))
+			continue;
+		items = arena_alloc(a, b->count * sizeof(*items));
+		for (size_t i = 0; i < b->count; i++)
+			items[i] = (struct space_item){ b->repositories[i].amounts[unit],
+							b->repositories[i].name };
+		return space_request_format(a, need, items, b->count);
+	}
+	return NULL;
 }

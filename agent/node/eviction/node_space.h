@@ -4,18 +4,20 @@
 #define AGENT_NODE_EVICTION_NODE_SPACE_H
 
 #include "agent/node/eviction/eviction_step.h"
-#include "api/machinery/space/disks.h"
+#include "agent/node/eviction/stored_backups.h"
 #include "daemon/config/config_agent.h"
 
 struct node_space {
 	struct space_disks disks;
 	/* By the index of the disk. */
 	struct shortage {
-		uint64_t since_ms, critical_since_ms, erasing_since_ms; /* 0: it is not. */
+		uint64_t since_ms, critical_since_ms, erasing_since_ms,
+			offering_since_ms; /* 0: it is not. */
 		/* The first action that this round has not tried, and the same for the last round. */
 		enum space_action next, reached;
 	} shortages[SPACE_USES][SPACE_UNITS];
 	struct eviction_state pressure;
+	struct stored_backups backups; /* Eviction measures and frees them. */
 	uint64_t
 		cleanup_end_ms; /* Until then, a pod that was evicted for its files may free space. */
 };
@@ -24,7 +26,7 @@ struct node_space_facts {
 	const struct config_agent *keys;
 	uint64_t now_ms;
 	struct space_storage of[SPACE_USES]; /* The paths must outlive the accounts. */
-	bool has_unused_images;
+	bool has_unused_images, stores_backups;
 };
 /* Measures the file systems. */
 void node_space_measure(struct node_space *n, const struct node_space_facts *facts);
@@ -39,5 +41,7 @@ enum eviction_signal node_space_signal(const struct node_space *n, const struct 
 /* The annotation that asks the masters to purge kept volumes of that class; NULL = none. */
 const char *node_space_request(const struct node_space *n, struct arena *a,
 			       const struct node_space_facts *facts, enum space_use use);
+/* The same for the backups that the node stores. */
+const char *node_space_request_for_backups(const struct node_space *n, struct arena *a);
 
 #endif

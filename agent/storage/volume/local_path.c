@@ -44,7 +44,6 @@ struct measurement {
 struct local_paths {
 	struct local_paths_config config;
 	int64_t free_bytes, measured_bytes;
-	int64_t shared_bytes;
 	struct measurement last, next; /* The second belongs to the job. */
 	uint64_t began_ms;
 	struct loop_timer timer;
@@ -181,7 +180,7 @@ static void run_measure(struct loop_job *job)
 		if (d->d_name[0] != '.')
 			bytes -= measure_volume(l, d->d_name);
 	select_erasable(&l->next);
-	l->measured_bytes = max(bytes + l->next.kept_bytes, (int64_t)0);
+	l->measured_bytes = max(bytes, (int64_t)0);
 }
 
 static void begin_measure(struct local_paths *l);
@@ -509,7 +508,7 @@ void local_path_call_deinit(struct local_path_call *call)
 
 int64_t local_paths_free_bytes(const struct local_paths *l)
 {
-	return l->free_bytes < 0 ? -1 : l->free_bytes + l->shared_bytes;
+	return l->free_bytes;
 }
 
 /* A file server may hang, so the loop measures this disk only while there is something to decide. */
@@ -524,11 +523,6 @@ struct space_storage local_paths_storage(const struct local_paths *l)
 	if (l->config.make_root && s.path == NULL && (l->cleaning || l->measuring))
 		return (struct space_storage){ l->config.root, .is_erasing = true };
 	return s;
-}
-
-void local_paths_share_space(struct local_paths *l, int64_t kept_bytes)
-{
-	l->shared_bytes = max(kept_bytes - l->last.kept_bytes, (int64_t)0);
 }
 
 /* ---- open and close ---- */

@@ -34,13 +34,11 @@ struct local_paths *local_paths_open(const struct local_paths_config *config);
 void local_paths_close(struct local_paths *l, void (*closed)(void *data), void *data);
 
 /*
- * Bytes that new volumes may request: free space and that of kept volumes, less what other volumes were
- * promised and do not use yet. -1: not measured yet, or the root is missing.
+ * Bytes that new volumes may request: free space, less what other volumes were promised and do not use
+ * yet. -1: not measured yet, or the root is missing.
  */
 int64_t local_paths_free_bytes(const struct local_paths *l);
 struct space_storage local_paths_storage(const struct local_paths *l);
-/* Counts the bytes of all kept volumes on its file system as free, not only its own. */
-void local_paths_share_space(struct local_paths *l, int64_t kept_bytes);
 
 /* The size that the volume with this directory has now; -1: unknown. Blocks; any thread. */
 int64_t local_path_read_size(const char *path);

@@ -139,6 +139,21 @@ static bool awaits_purge(const struct space_account *s)
 	return would_purge_help(s, need_for_writes(s)) && s->critical_ms < PURGE_MS;
 }
 
+/* Up to the warning, or the next write would make an eviction due again. */
+struct space_need space_need_of_backups(const struct space_account *s)
+{
+	if (!s->stores_backups || (need_for_pods(s).amount == 0 && !space_is_critical(s)))
+		return (struct space_need){ 0 };
+	return (struct space_need){ measure_below(s, max(s->target, space_find_levels(s).warning)),
+				    true };
+}
+
+/* Bounded too: the backups may be the last data of their claims. */
+static bool awaits_backups(const struct space_account *s)
+{
+	return space_would_help(space_need_of_backups(s), s->backups) && s->offering_ms < PURGE_MS;
+}
+
 static bool may_remove_images(const struct space_account *s)
 {
 	return s->uses[SPACE_FOR_IMAGES] && (!s->keeps_images || need_for_pods(s).amount > 0);
@@ -161,9 +176,11 @@ enum space_action space_next_action(const struct space_account *s, enum space_ac
 		return SPACE_REMOVE_LOGS;
 	if (s->is_erasing && s->erasing_ms < PURGE_MS)
 		return SPACE_NO_ACTION;
+	if (from <= SPACE_OFFER_BACKUPS && space_need_of_backups(s).amount > 0)
+		return SPACE_OFFER_BACKUPS;
 	if (from <= SPACE_EVICT_EXCEEDING && enforces_claims(s))
 		return SPACE_EVICT_EXCEEDING;
-	if (need_for_pods(s).amount == 0)
+	if (need_for_pods(s).amount == 0 || awaits_backups(s))
 		return SPACE_NO_ACTION;
 	if (from <= SPACE_EVICT_HOLDER)
 		return SPACE_EVICT_HOLDER;
@@ -178,7 +195,8 @@ struct space_need space_find_need(const struct space_account *s, enum space_acti
 	const struct space_need none = { 0 };
 
 	/* A pod can be created again, and data cannot. */
-	if (s->is_erasing || s->awaits_victim || space_next_action(s, from) <= SPACE_EVICT_HOLDER)
+	if (s->is_erasing || s->awaits_victim || awaits_backups(s) ||
+	    space_next_action(s, from) <= SPACE_EVICT_HOLDER)
 		return none;
 	if (would_purge_help(s, need_for_writes(s)))
 		return need_for_writes(s);

@@ -24,6 +24,7 @@ enum space_use {
 enum space_action {
 	SPACE_REMOVE_IMAGES,
 	SPACE_REMOVE_LOGS,     /* Of finished pods. */
+	SPACE_OFFER_BACKUPS,   /* Measures those that it stores. The masters choose what goes. */
 	SPACE_EVICT_EXCEEDING, /* A pod whose claims have more than their size. */
 	SPACE_EVICT_HOLDER,    /* A pod that has files there. */
 	SPACE_EVICT_ANY,       /* It may write where nothing is measured, such as a hostPath. */
@@ -38,13 +39,16 @@ struct space_account {
 	uint64_t reserved; /* What the node does not count as allocatable. */
 	uint64_t kept;     /* What erasing all kept volumes would free. */
 	uint64_t wanted;   /* What a copy lacks that could not be created or expanded. */
+	uint64_t backups;  /* What the stored backups of volumes take, once they are offered. */
 	bool uses[SPACE_USES];
+	bool stores_backups;
 	bool keeps_images;  /* The periodic collection is turned off. */
 	bool awaits_images; /* Unused ones cannot be removed yet. */
 	bool is_erasing;    /* Space is about to become free. */
 	bool awaits_victim; /* The files of an evicted pod may not be gone yet. */
 	/* For how long it has been short, about to fill with no victim to await, and erasing. */
 	uint64_t short_ms, critical_ms, erasing_ms;
+	uint64_t offering_ms; /* For how long space_need_of_backups has had an amount. */
 };
 
 /* Amounts that are available. */
@@ -74,6 +78,8 @@ struct space_need {
 	bool is_urgent;  /* A part of the amount helps too, and their data may be erased. */
 };
 struct space_need space_find_need(const struct space_account *s, enum space_action from);
+/* What stored backups are to free, so that no pod and no kept volume has to go. */
+struct space_need space_need_of_backups(const struct space_account *s);
 bool space_would_help(struct space_need need, uint64_t freed);
 
 struct space_item {

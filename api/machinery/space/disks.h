@@ -31,7 +31,7 @@ struct space_place {
 struct space_place space_place_of(const struct space_disks *all, enum space_use use);
 
 struct space_volume {
-	char *name; /* Of the PersistentVolume. */
+	char *name; /* Of the PersistentVolume, or of a repository of backups. */
 	uint64_t amounts[SPACE_UNITS];
 };
 /* What local-path or the replicated volumes contribute. Borrowed until the end of the turn. */
@@ -46,7 +46,7 @@ struct space_storage {
 	bool is_erasing, lacks_ports;
 };
 
-/* ---- the annotations with which a node asks for the room of kept volumes ---- */
+/* ---- the annotations with which a node asks for the room of kept volumes or of backups ---- */
 
 #define SPACE_REQUEST_VOLUMES 64
 

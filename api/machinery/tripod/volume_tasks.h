@@ -89,6 +89,8 @@ void volume_document_set(struct arena *a, struct value *object, const char *note
 
 /* Annotation of a Node: its bytes for backups of others. Absent: its agent knows no such backups. */
 #define BACKUP_STORE_FREE_NOTE "tripod.io/backups-available"
+/* Annotation of a Node: it needs the room of the backups that it stores (space/disks.h). */
+#define BACKUP_STORE_ROOM_NOTE "tripod.io/backups-needs-room"
 
 #define BACKUP_STORE_PATH    "backups"      /* In the agent's directory, and on its port. */
 #define BACKUP_STORE_VOLUMES "volumes"      /* The folder of the restic repositories there. */

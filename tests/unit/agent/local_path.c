@@ -327,6 +327,19 @@ static void end_on_small_disk(struct run *r)
 	CHECK(umount2("local", MNT_DETACH) == 0);
 }
 
+TEST(local_path, kept_data_is_not_offered_to_new_volumes)
+{
+	struct disk_space disk;
+	struct run r;
+
+	begin_on_small_disk(&r);
+	CHECK_INT(call(&r, LOCAL_PATH_KEEP, "a", 1), ERR_OK);
+	CHECK(disk_space_read(r.root, &disk));
+	CHECK(local_paths_storage(r.l).kept->amounts[SPACE_BYTES] > 0);
+	CHECK_INT(local_paths_free_bytes(r.l), disk.available);
+	end_on_small_disk(&r);
+}
+
 TEST(local_path, a_full_disk_gets_the_room_of_a_purged_volume)
 {
 	char name[] = "local/a/a";

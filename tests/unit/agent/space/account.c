@@ -93,6 +93,42 @@ TEST(space_account, kept_volumes_go_after_holders_and_before_other_pods)
 	}
 }
 
+TEST(space_account, stored_backups_go_before_pods_and_kept_volumes)
+{
+	static const struct {
+		struct space_account s; /* GiB, of 100. */
+		uint64_t need;
+		enum space_action then; /* When they are measured. */
+	} cases[] = {
+		{ { .available = 16, .backups = 9 }, 0, SPACE_NO_ACTION },
+		{ { .available = 16, .backups = 9, .kept = 5, .wanted = 5 }, 0, SPACE_NO_ACTION },
+		{ { .available = 14, .target = 15, .backups = 9 }, 4, SPACE_NO_ACTION },
+		{ { .available = 14, .target = 30, .backups = 9 }, 16, SPACE_NO_ACTION },
+		{ { .available = 14, .target = 15 }, 4, SPACE_EVICT_HOLDER },
+		{ { .available = 14, .target = 15, .backups = 9, .offering_ms = 60000 },
+		  4,
+		  SPACE_EVICT_HOLDER },
+		{ { .available = 1, .target = 15, .backups = 9, .kept = 5 }, 17, SPACE_NO_ACTION },
+		{ { .available = 1, .backups = 9, .kept = 5 }, 17, SPACE_NO_ACTION },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct space_account s = cases[i].s;
+		uint64_t *const amounts[] = { &s.available, &s.target, &s.backups, &s.kept,
+					      &s.wanted };
+
+		for (size_t k = 0; k < ARRAY_SIZE(amounts); k++)
+			*amounts[k] *= GIB;
+		s.capacity = 100 * GIB;
+		s.stores_backups = true;
+		CHECK_INT(space_need_of_backups(&s).amount, cases[i].need * GIB);
+		CHECK_INT(space_next_action(&s, SPACE_REMOVE_IMAGES),
+			  cases[i].need > 0 ? SPACE_OFFER_BACKUPS : SPACE_NO_ACTION);
+		CHECK_INT(space_next_action(&s, SPACE_EVICT_HOLDER), cases[i].then);
+		CHECK(!space_find_need(&s, SPACE_NO_ACTION).is_urgent);
+	}
+}
+
 TEST(space_account, claims_may_exceed_their_size_until_the_disk_is_critical)
 {
 	static const struct {
