@@ -12,6 +12,10 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/address/rewrite.h \
 	daemon/address/source.c \
 	daemon/address/source.h \
+	daemon/backups/rest.c \
+	daemon/backups/rest.h \
+	daemon/backups/transfer.c \
+	daemon/backups/transfer.h \
 	daemon/client/endpoint.c \
 	daemon/client/endpoint.h \
 	daemon/client/masters.c \

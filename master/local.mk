@@ -11,6 +11,8 @@ master_libmaster_a_SOURCES = \
 	master/alerts/step.h \
 	master/alerts/webhook.c \
 	master/alerts/webhook.h \
+	master/backup/bucket_store.c \
+	master/backup/bucket_store.h \
 	master/backup/catalog.c \
 	master/backup/catalog.h \
 	master/backup/cipher.c \
@@ -21,8 +23,6 @@ master_libmaster_a_SOURCES = \
 	master/backup/files.h \
 	master/backup/key.c \
 	master/backup/key.h \
-	master/backup/node_choice.c \
-	master/backup/node_choice.h \
 	master/backup/node_store.c \
 	master/backup/node_store.h \
 	master/backup/output.c \

@@ -46,6 +46,7 @@
 #include "daemon/order_restart.h"
 #include "daemon/version.h"
 #include "master/alerts/notifier.h"
+#include "master/backup/bucket_store.h"
 #include "master/backup/schedule.h"
 #include "master/certificates.h"
 #include "master/cloud/component.h"
@@ -374,6 +375,7 @@ static struct err *open_control(struct master *m)
 	scoped_free char *front_proxy_file = mem_printf("%s/front-proxy-ca.crt", m->config.pki);
 
 	struct control_config config = { .store = m->store,
+					 .backups = &bucket_store,
 					 .keys = &m->config,
 					 .manifests = m->config.manifests,
 					 .auth = m->auth,
@@ -686,6 +688,7 @@ static void close_all(struct master *m)
 	fetcher_stop(&m->settings.login.fetcher);
 	control_close(m->control);
 	master_servers_close(m->servers);
+	bucket_store_end();
 	orders_keeper_stop(&m->orders);
 	notifier_free(m->notifier);
 	health_monitor_free(m->health);

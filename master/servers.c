@@ -10,6 +10,7 @@
 #include "base/os/system_clock.h"
 #include "daemon/daemon.h"
 #include "daemon/version.h"
+#include "master/backup/bucket_store.h"
 #include "master/credentials/expulsion.h"
 #include "master/dismissal.h"
 #include "master/servers.h"
@@ -124,6 +125,7 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 
 	api.long_requests = s->long_requests;
 	api.join = c->join;
+	api.backups = &bucket_store;
 	api.certificates_expire_s = &c->certificates->expire_s;
 	api.keys = c->keys;
 	api.virtual_ip_missing = c->vip != NULL ? vip_missing(c->vip) : NULL;

@@ -34,7 +34,7 @@ function backupCard(b) {
 	const ago = (ms) => ms ? `${age(new Date(ms).toISOString())} ago` : "none yet";
 
 	return card("Backups", !b ? h("p", { className: "dim" }, "Off. tripod backup configure --on turns them on.") : [
-		h("p", { className: b.outOfDate ? "bad-text" : "" }, `Changes: ${ago(b.local)}`, "s3" in b && ` · in S3: ${ago(b.s3)}`),
+		h("p", { className: b.outOfDate ? "bad-text" : "" }, `Changes: ${ago(b.local)}`, "s3" in b && ` · in ${b.directory || "S3"}: ${ago(b.s3)}`),
 		h("p", { className: "dim" }, `Full backup: ${ago(b.full)}`),
 		b.problem !== "" && h("p", { className: "bad-text" }, b.problem)]);
 }

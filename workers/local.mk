@@ -54,8 +54,6 @@ cli_libcli_a_SOURCES += \
 	workers/volume_task/children.c \
 	workers/volume_task/clone.c \
 	workers/volume_task/moment.c \
-	workers/volume_task/node_store.c \
-	workers/volume_task/node_store.h \
 	workers/volume_task/restic.c \
 	workers/volume_task/restic.h \
 	workers/volume_task/restic_adapter.c \

@@ -214,6 +214,8 @@ static const struct {
 	{ "POST", "localVolumes", 2, "proxy", true, server_local_volume },
 	{ "POST", VOLUME_TASK_PATH, 1, "proxy", true, server_volume_task, .takes_body = true },
 	{ "POST", BACKUP_GRANT_PATH, 1, "proxy", true, server_backup_grant, .takes_body = true },
+	{ "POST", BACKUP_DIRECTORY_PATH, 1, "proxy", true, server_backup_directory,
+	  .takes_body = true },
 };
 
 /* The verb for a path without a route (pkg/kubelet/server/auth.go). */

@@ -4,6 +4,7 @@
 #define AGENT_SERVER_SERVER_IMPL_H
 
 #include "agent/server/backup_queue.h"
+#include "daemon/backups/rest.h"
 #include "agent/server/server.h"
 #include "base/closing.h"
 #include "edge/port/target.h"
@@ -17,8 +18,8 @@ struct agent_server {
 	struct summaries *summaries; /* summary.c */
 	struct list volume_tasks;    /* volume_task.c */
 	struct backup_queue backups;
-	struct backup_store *backup_store; /* NULL: nobody has asked for it. */
-	struct probe_pod *probe_pod;       /* NULL = none. */
+	struct backup_grants backup_grants;
+	struct probe_pod *probe_pod; /* NULL = none. */
 	size_t diagnoses;
 	struct closing closing;
 };
@@ -101,6 +102,8 @@ bool server_is_for_backup_store(void *server, const struct http_exchange *x);
 void server_backup_store(struct agent_server *s, struct http_exchange *x);
 void server_backup_grant(struct agent_server *s, struct http_exchange *x,
 			 const struct server_target *t);
+void server_backup_directory(struct agent_server *s, struct http_exchange *x,
+			     const struct server_target *t);
 /* UNAUTHORIZED unless the token may read the backups of the cluster. Needs no master. */
 struct err *server_backup_check_reader(struct agent_server *s, struct bytes token) MUST_CHECK;
 void server_backup_store_deinit(struct agent_server *s);

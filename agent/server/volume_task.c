@@ -40,6 +40,7 @@ struct volume_task {
 	struct arena arena;
 	enum { TASK_RUNNING, TASK_KILLED, TASK_ENDED } state;
 	const char *id, *pod, *ns;
+	const char *store_url;
 	const char *result_file; /* NULL: the task fills no volume. */
 	struct value sources;    /* The names of claims. */
 	struct value users;      /* The pods that used a source at the start, by uid. */
@@ -314,7 +315,7 @@ static void add_places(struct arena *a, const struct space_disks *disks, struct 
 	value_set(a, input, "storageThreshold", value_int((int64_t)copies.threshold_bytes));
 }
 
-/* The request has credentials, so it is passed in memory. NOT_FOUND: a volume is not mounted. */
+/* The request has a password, so it is passed in memory. NOT_FOUND: a volume is not mounted. */
 static struct err *start_process(struct volume_task *t, struct arena *a,
 				 const struct value *request)
 {
@@ -342,8 +343,6 @@ static struct err *start_process(struct volume_task *t, struct arena *a,
 	add_places(a, s->config.disks, &input);
 	value_set_nonempty(a, &input, "pki", s->config.keys->pki);
 	value_set_str(a, &input, "node", s->config.node_name);
-	value_set_str(a, &input, "backups",
-		      arena_printf(a, "%s/" BACKUP_STORE_PATH, s->config.dir));
 	value_set_str(a, &input, "dir",
 		      arena_printf(a, "%s/volume-tasks/%d", s->config.dir, t->slot));
 	TRY(fd_write(fd, BYTES_STR(arena_json_text(a, &input))));
@@ -382,6 +381,7 @@ static struct value start_task(struct agent_server *s, struct arena *a, const st
 	t->id = value_get_cstr(&t->arena, request, "id");
 	t->pod = value_get_cstr(&t->arena, request, "pod");
 	t->ns = value_get_cstr(&t->arena, request, "namespace");
+	t->store_url = value_cstr(&t->arena, value_path(request, "store.url"));
 	t->result_file = name_result_file(&t->arena, s, request);
 	t->sources = list_sources(&t->arena, request);
 	t->asked_ms = loop_now_ms(s->config.loop);
@@ -401,6 +401,23 @@ static struct value start_task(struct agent_server *s, struct arena *a, const st
 	return t->answer;
 }
 
+/*
+ * The store of a bucket is the leader, and a former one grants nothing any more. True: the task is gone,
+ * so that it can begin again.
+ */
+static bool follow_store(struct volume_task *t, const struct value *request)
+{
+	if (bytes_eq_str(value_bytes(value_path(request, "store.url")), t->store_url) ||
+	    value_is(value_get(&t->answer, "state"), "done"))
+		return false;
+	if (t->state == TASK_RUNNING)
+		kill_task(&t->stream);
+	if (t->state != TASK_ENDED)
+		return false;
+	free_task(t);
+	return true;
+}
+
 static struct value answer_request(struct agent_server *s, struct arena *a,
 				   const struct value *request)
 {
@@ -408,10 +425,13 @@ static struct value answer_request(struct agent_server *s, struct arena *a,
 
 	if (value_get_bytes(request, "id").len == 0)
 		return make_answer(a, "failed", "the body is not a task");
-	LIST_FOR(link, &s->volume_tasks) {
+	/* A leader of an earlier release waits five minutes before it gives up. */
+	if (value_get(request, "bucket") != NULL)
+		return make_answer(a, "refused", "it waits for the upgrade of the masters");
+	LIST_FOR_SAFE(link, &s->volume_tasks) {
 		struct volume_task *t = container_of(link, struct volume_task, link);
 
-		if (value_is(value_get(request, "id"), t->id)) {
+		if (value_is(value_get(request, "id"), t->id) && !follow_store(t, request)) {
 			t->asked_ms = loop_now_ms(s->config.loop);
 			return t->answer;
 		}

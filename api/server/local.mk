@@ -56,6 +56,7 @@ api_server_librest_a_SOURCES = \
 	api/server/admission/pod_resize.c \
 	api/server/admission/secret_references.c \
 	api/server/verbs/commit.c \
+	api/server/backups.c \
 	api/server/component_status.c \
 	api/server/audit/backups.c \
 	api/server/audit/event.c \

@@ -85,6 +85,17 @@ static void serve_call(struct api_server *s, struct http_exchange *x)
 	}
 }
 
+static void serve_backups(struct api_server *s, struct http_exchange *x)
+{
+	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena };
+	const int refusal = check_caller(&r);
+
+	if (refusal != 0)
+		http_reply(x, refusal, "text/plain", BYTES_STR(""));
+	else
+		api_backups_serve(s, x);
+}
+
 /* The id by which a client finds its request in an audit log: taken from the request, else
  * generated. */
 static void set_audit_id(struct http_exchange *x)
@@ -112,6 +123,8 @@ static void serve_client(struct api_server *s, struct http_exchange *x)
 
 	if (grpc_is_call(x))
 		serve_call(s, x);
+	else if (api_backups_are_meant(s, x))
+		serve_backups(s, x);
 	else if (!dashboard_serve(s, x) && !tunnel_service_serve(s, x))
 		api_request_begin(s, x);
 }
@@ -130,18 +143,20 @@ static void route_client(struct api_server *s, struct http_exchange *x)
 
 static void on_request(void *data, struct http_exchange *x)
 {
-	if (x->conn == NULL)
-		api_request_begin(data, x);
-	else
+	if (x->conn != NULL)
 		route_client(data, x);
+	else if (!api_backups_take_grant(data, x))
+		api_request_begin(data, x);
 }
 
-/* Aggregated API servers have limits of their own. */
+/* Aggregated API servers and the store of backups have limits of their own. */
 static bool is_streamed(void *data, const struct http_exchange *x)
 {
 	scoped_free char *path = NULL;
 	struct backend *b;
 
+	if (api_backups_are_meant(data, x))
+		return true;
 	if (!bytes_has_prefix(x->path, BYTES_STR("/apis/")) || strcmp(x->method, "GET") == 0)
 		return false;
 	path = mem_text(x->path);

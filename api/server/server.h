@@ -27,6 +27,12 @@ struct server_keys {
 	_Atomic uint64_t token_keys; /* Likewise. */
 	_Atomic uint64_t cas;        /* The files of all CAs, as in tripod.v1.MemberStatus. */
 };
+/* Serves the backups of volumes in the bucket. */
+struct api_backup_store {
+	/* True: ended(data) follows, when the loop has nothing left of the request. */
+	bool (*serve)(struct http_exchange *x, void (*ended)(void *data), void *data);
+	void (*grant)(struct http_exchange *x, struct bytes body);
+};
 struct api_server_config {
 	struct store *store;
 	/* Appends to /metrics; may be NULL. */
@@ -45,6 +51,7 @@ struct api_server_config {
 	const struct join_authority *join;
 	/* Answers tripod.v1.Maintenance (orders/service.h); borrowed; NULL: refused. */
 	struct orders_handler *orders;
+	const struct api_backup_store *backups; /* NULL: none. */
 	/* When the first certificate of this master expires, for its status; 0 or NULL: unknown. */
 	const _Atomic int64_t *certificates_expire_s;
 	/* For its status: this master cannot take the virtual IPs over. NULL: there are none. */

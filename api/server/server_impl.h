@@ -56,6 +56,11 @@ const char *api_health_path(struct arena *a, size_t n);
 struct discovery;
 struct api_request;
 void api_index_serve(struct api_request *r, const struct discovery *d);
+/* The store of backups; the second is for authenticated clients. (backups.c) */
+bool api_backups_are_meant(const struct api_server *s, const struct http_exchange *x);
+void api_backups_serve(struct api_server *s, struct http_exchange *x);
+/* For a request from inside the process. False: it is no grant. */
+bool api_backups_take_grant(struct api_server *s, struct http_exchange *x);
 /* Does a verified certificate put the client into the group system:masters? */
 bool api_peer_is_master(const struct tls_peer *peer);
 /* The tripod.v1.State service; its calls find the server in call->user. (state_service.c) */

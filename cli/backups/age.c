@@ -23,6 +23,11 @@ static const char *format_age(struct arena *a, int64_t now_ms, int64_t time_ms)
 	return time_ms == 0 ? "none yet" : arena_printf(a, "%.*s ago", (int)len, text);
 }
 
+const char *backup_status_target(const Tripod__V1__BackupStatus *b)
+{
+	return b->directory[0] != '\0' ? b->directory : "S3";
+}
+
 const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c)
 {
 	const Tripod__V1__BackupStatus *b = c->self->backup;
@@ -34,7 +39,8 @@ const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c)
 		text = arena_printf(a, "full %s, changes %s", text,
 				    format_age(a, c->time_ms, b->local_ms));
 	if (b->full_ms != 0 && b->has_s3)
-		text = arena_printf(a, "%s, in S3 %s", text, format_age(a, c->time_ms, b->s3_ms));
+		text = arena_printf(a, "%s, in %s %s", text, backup_status_target(b),
+				    format_age(a, c->time_ms, b->s3_ms));
 	if (b->full_ms != 0 && b->node[0] != '\0')
 		text = arena_printf(a, "%s, on %s %s", text, b->node,
 				    format_age(a, c->time_ms, b->node_ms));
@@ -52,7 +58,9 @@ struct value backup_status_describe(struct arena *a, const Tripod__V1__BackupSta
 					{ "problem", value_str(backup_status_finding(b)) });
 
 	if (b->has_s3)
-		value_set(a, &backup, "s3Ms", value_int(b->s3_ms));
+		value_set(a, &backup, b->directory[0] != '\0' ? "directoryMs" : "s3Ms",
+			  value_int(b->s3_ms));
+	value_set_nonempty(a, &backup, "directory", b->directory);
 	if (b->node[0] != '\0') {
 		value_set_str(a, &backup, "node", b->node);
 		value_set(a, &backup, "nodeMs", value_int(b->node_ms));

@@ -14,5 +14,7 @@ const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c)
 struct value backup_status_describe(struct arena *a, const Tripod__V1__BackupStatus *b);
 /* The problem that an administrator should hear of, or "". */
 const char *backup_status_finding(const Tripod__V1__BackupStatus *b);
+/* "S3", or the directory. */
+const char *backup_status_target(const Tripod__V1__BackupStatus *b);
 
 #endif

@@ -52,7 +52,8 @@ static struct err *choose_bucket(struct backup_call *c)
 	if (given == NULL)
 		return NULL;
 	c->own.settings.s3 = bucket;
-	c->own.bucket_text = backup_bucket_describe(c->call->a, bucket);
+	if (bucket != NULL)
+		c->own.settings.directory = NULL;
 	c->own.replaces_bucket = true;
 	/* Only a master has the masters' role. Elsewhere, their first upload is the test. */
 	if (bucket == NULL || (c->own.masters.pki == NULL && bucket->role_service[0] != '\0'))
@@ -64,6 +65,28 @@ static struct err *choose_bucket(struct backup_call *c)
 		progress("warning: the copies to S3 stop when AWS_SESSION_TOKEN expires; use "
 			 "lasting keys or '--s3-instance-role'");
 	return err_wrap(e, "the bucket does not work, so nothing was changed");
+}
+
+static struct err *choose_directory(struct backup_call *c)
+{
+	const char *given = call_text(c->call, "directory"), *path;
+	struct own_backups *o = &c->own;
+	struct arena *a = c->call->a;
+
+	if (given == NULL)
+		return NULL;
+	o->settings.directory = NULL;
+	o->replaces_directory = true;
+	if (strcasecmp(given, "none") == 0)
+		return NULL;
+	if (o->replaces_bucket && o->settings.s3 != NULL)
+		return err_new(ERR_BAD_REQUEST, "backups have either a bucket or a directory");
+	path = strchrnul(given, ':');
+	TRY(backup_directory_make(a, arena_strndup(a, given, (size_t)(path - given)),
+				  path + (*path == ':'), "", &o->settings.directory));
+	o->settings.s3 = NULL;
+	return err_wrap(own_backups_prepare_directory(o, o->settings.directory),
+			"the directory does not work, so nothing was changed");
 }
 
 static struct err *apply_options(struct backup_call *c)
@@ -84,7 +107,7 @@ static struct err *apply_options(struct backup_call *c)
 	s->keep = keep;
 	if (call_has(c->call, "new-key"))
 		rand_secure(s->key.bytes, sizeof(s->key.bytes));
-	return choose_bucket(c);
+	return choose_bucket(c) ?: choose_directory(c);
 }
 
 static void print_settings(struct arena *a, const struct own_backups *o, bool stored)
@@ -98,13 +121,14 @@ static void print_settings(struct arena *a, const struct own_backups *o, bool st
 	LISTING_ROW(&l, "INTERVAL", arena_strndup(a, interval, len));
 	LISTING_ROW(&l, "KEEP", listing_number(&l, (int64_t)s->keep));
 	LISTING_ROW(&l, "S3", o->bucket_text);
+	LISTING_ROW(&l, "DIRECTORY", o->directory_text);
 	listing_print(&l);
 }
 
 static struct err *backup_configure(struct backup_call *c)
 {
 	static const char *const options[] = { "on",       "off", "new-key", "keep",
-					       "interval", "s3",  "primary" };
+					       "interval", "s3",  "primary", "directory" };
 	bool changes = false, key_is_unseen;
 	struct own_backups *o = &c->own;
 	const char *old_key;

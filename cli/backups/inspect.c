@@ -74,11 +74,25 @@ static struct err *show_own_node(struct inspection *in)
 		progress("%s has copies of these backups: tripod backup list %s", name, url);
 		return NULL;
 	}
-	e = source_open_node(s, address);
+	e = source_open_node(s, address, "");
 	if (e == NULL)
 		return show_source(in, url);
 	progress("warning: the copies on %s cannot be read: %s", name, e->message);
 	return NULL;
+}
+
+static struct err *show_own_directory(struct inspection *in)
+{
+	struct own_backups *own = &in->call->own;
+	struct source *s = &in->call->source;
+	const char *address;
+
+	TRY(err_wrap(own_backups_locate_directory(own, &address)
+			     ?: source_open_node(s, address,
+						 backup_directory_encode(&s->arena,
+									 own->settings.directory)),
+		     "%s", own->directory_text));
+	return show_source(in, own->directory_text);
 }
 
 static struct err *show_own(struct inspection *in)
@@ -94,6 +108,8 @@ static struct err *show_own(struct inspection *in)
 	TRY(show_source(in, dir));
 	own->master.timeout_ms = SETTINGS_MS;
 	TRY(err_wrap(own_backups_read(own), "it is not known whether S3 has backups too"));
+	if (own->settings.directory != NULL)
+		return show_own_directory(in);
 	bucket = own->settings.s3;
 	if (bucket == NULL)
 		return show_own_node(in);

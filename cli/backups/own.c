@@ -5,10 +5,14 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/volume_tasks.h"
+#include "api/server/proxy/node_proxy.h"
 #include "api/server/settings/table.h"
+#include "base/address.h"
 #include "base/rand.h"
 #include "cli/client/find.h"
 #include "daemon/config/config_reader.h"
+#include "master/backup/s3_text.h"
 #include "proto/out/tripod/state.pb-c.h"
 #include "cli/backups/age.h"
 #include "cli/grammar/call.h"
@@ -58,8 +62,19 @@ static struct err *convert_by_master(struct own_backups *o, struct value body)
 	o->settings.off = !value_true(value_get(schedule, "enabled"));
 	o->settings.keep = (size_t)value_integer(value_get(schedule, "keep"));
 	o->bucket_text = value_get_cstr(a, schedule, "s3");
+	o->directory_text = value_get(schedule, "directory") != NULL
+				    ? value_get_cstr(a, schedule, "directory")
+				    : "none";
+	if (o->settings.directory != NULL && value_get(schedule, "directory") == NULL)
+		return err_new(ERR_UNIMPLEMENTED, "this master's version knows no directory");
 	o->secret = value_copy(a, value_get(&answer, "secret"));
 	return NULL;
+}
+
+static void describe_targets(struct own_backups *o)
+{
+	o->bucket_text = backup_bucket_describe(&o->masters.arena, o->settings.s3);
+	o->directory_text = backup_directory_describe(&o->masters.arena, o->settings.directory);
 }
 
 struct err *own_backups_read(struct own_backups *o)
@@ -71,15 +86,14 @@ struct err *own_backups_read(struct own_backups *o)
 		return convert_by_master(o, value_object());
 	TRY(o->configured ? backup_settings_unseal(a, o->masters.pki, &o->secret, &o->settings)
 			  : backup_settings_begin(o->masters.pki, &o->settings));
-	o->bucket_text = backup_bucket_describe(a, o->settings.s3);
+	describe_targets(o);
 	return NULL;
 }
 
-static struct value encode_bucket(struct arena *a, const Tripod__Backup__Bucket *b)
+static struct value describe_directory(struct arena *a, const Tripod__Backup__Directory *d)
 {
-	uint8_t *packed = arena_alloc(a, tripod__backup__bucket__get_packed_size(b));
-
-	return request_encode(a, BYTES(packed, tripod__backup__bucket__pack(b, packed)));
+	return OBJECT_OF(a, { "node", value_str(d->node) }, { "path", value_str(d->path) },
+			 { "id", value_str(d->id) });
 }
 
 /* [fields: unchecked] */
@@ -91,7 +105,11 @@ static struct err *seal_by_master(struct own_backups *o)
 
 	if (o->replaces_bucket)
 		value_set(a, &body, "bucket",
-			  s->s3 != NULL ? encode_bucket(a, s->s3) : value_null());
+			  s->s3 != NULL ? value_str(s3_bucket_encode(a, s->s3)) : value_null());
+	if (o->replaces_directory)
+		value_set(a, &body, "directory",
+			  s->directory != NULL ? describe_directory(a, s->directory)
+					       : value_null());
 	return convert_by_master(o, body);
 }
 
@@ -101,6 +119,7 @@ struct err *own_backups_write(struct own_backups *o)
 	const char *pki = o->masters.pki;
 	struct value secret;
 
+	describe_targets(o); /* A master that seals the settings describes them again. */
 	TRY(pki == NULL ? seal_by_master(o)
 			: backup_settings_seal(a, pki, &o->settings, &o->secret));
 	secret = o->secret;
@@ -156,6 +175,50 @@ struct err *own_backups_find_node(struct own_backups *o, const char **ret_name,
 	return NULL;
 }
 
+static struct err *get_node(struct own_backups *o, const char *name, struct value *ret)
+{
+	struct arena *a = &o->masters.arena;
+
+	TRY(request_api(&o->master, "GET", arena_printf(a, "/api/v1/nodes/%s", name), NULL, a,
+			ret));
+	json_numbers(ret);
+	return NULL;
+}
+
+struct err *own_backups_prepare_directory(struct own_backups *o, Tripod__Backup__Directory *d)
+{
+	struct arena *a = &o->masters.arena;
+	const struct value body = describe_directory(a, d);
+	struct value node, answer;
+
+	TRY(get_node(o, d->node, &node));
+	if (metadata_annotation(&node, BACKUP_STORE_FREE_NOTE) == NULL)
+		return err_new(ERR_UNIMPLEMENTED, "the node is not upgraded yet");
+	TRY(request_api(&o->master, "POST",
+			arena_printf(a, "/api/v1/nodes/%s/proxy/" BACKUP_DIRECTORY_PATH, d->node),
+			&body, a, &answer));
+	if (value_get(&answer, "problem") != NULL)
+		return err_new(ERR_BAD_REQUEST, "%s",
+			       terminal_printable(a, value_get_cstr(a, &answer, "problem")));
+	d->id = arena_strdup(a, value_get_cstr(a, &answer, "id"));
+	return backup_repository_name_is_valid(d->id)
+		       ? NULL
+		       : err_new(ERR_PROTOCOL, "the node tells no identity of the directory");
+}
+
+struct err *own_backups_locate_directory(struct own_backups *o, const char **ret)
+{
+	struct arena *a = &o->masters.arena;
+	struct value node;
+	const char *host;
+	uint16_t port;
+
+	TRY(get_node(o, o->settings.directory->node, &node));
+	TRY(node_location_of(a, &node, &host, &port));
+	*ret = arena_address(a, host, port);
+	return NULL;
+}
+
 struct err *own_backups_check_ready(struct own_backups *o)
 {
 	Tripod__V1__ClusterStatus *status;
@@ -199,7 +262,8 @@ static struct err *judge_status(const Tripod__V1__ClusterStatus *c, int64_t revi
 static void report_backup(struct arena *a, const Tripod__V1__MemberStatus *master)
 {
 	const Tripod__V1__BackupStatus *b = master->backup;
-	const char *copy = b->has_s3 ? ", also in S3" : "";
+	const char *copy =
+		b->has_s3 ? arena_printf(a, ", also in %s", backup_status_target(b)) : "";
 
 	if (b->node_problem[0] != '\0')
 		progress("warning: %s", b->node_problem);

@@ -13,10 +13,10 @@ struct own_backups {
 	struct request_target master;
 	struct value secret;
 	bool configured; /* Otherwise `settings` has the defaults. */
-	/* With a kubeconfig they lack the recovery key, and have a bucket only if it is new. */
+	/* With a kubeconfig they lack the recovery key, and have a target only if it is new. */
 	struct backup_settings settings;
-	const char *bucket_text; /* Describes the bucket. */
-	bool replaces_bucket;
+	const char *bucket_text, *directory_text; /* Describe them, or are "none". */
+	bool replaces_bucket, replaces_directory;
 	int64_t request; /* Of own_backups_request; 0: none. */
 };
 /* Sets `masters` and `master`; a master of this machine need not run. `reason` as in masters.h. */
@@ -31,6 +31,11 @@ struct err *own_backups_make_primary(struct own_backups *o) MUST_CHECK;
 /* The node that has copies of this master's backups; both are NULL if there is none. */
 struct err *own_backups_find_node(struct own_backups *o, const char **ret_name,
 				  const char **ret_address) MUST_CHECK;
+/* Has its agent test the directory, and sets the identity. */
+struct err *own_backups_prepare_directory(struct own_backups *o,
+					  Tripod__Backup__Directory *d) MUST_CHECK;
+/* The address of the agent that serves the directory of the settings. */
+struct err *own_backups_locate_directory(struct own_backups *o, const char **ret) MUST_CHECK;
 /* UNAVAILABLE: this master has no leader, so requests to the API would only time out. */
 struct err *own_backups_check_ready(struct own_backups *o) MUST_CHECK;
 /* In place of reading and writing: only this master begins a series. */

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/address.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
@@ -173,12 +174,20 @@ static int64_t find_last_time(const struct catalog *c)
 	return time_ms;
 }
 
+static struct err *list_node(struct source *node, const char *address,
+			     const struct recovery_key *key, const char *directory)
+{
+	TRY(node_store_new_reader(address, key, &node->place.node));
+	node_store_use_directory(node->place.node, directory);
+	return backup_place_list(&node->place, "", &node->catalog);
+}
+
 /* Makes the node the source if it has later backups than the source has so far. */
-static struct err *try_node(struct source *s, const char *address, bool reports)
+static struct err *try_node(struct source *s, const char *address, const char *directory,
+			    bool reports)
 {
 	struct source node = { 0 };
-	struct err *e = node_store_new_reader(address, &s->key, &node.place.node)
-				?: backup_place_list(&node.place, "", &node.catalog);
+	struct err *e = list_node(&node, address, &s->key, directory);
 	const int64_t time_ms = find_last_time(&node.catalog);
 
 	if (e == NULL && time_ms < 0)
@@ -195,10 +204,10 @@ static struct err *try_node(struct source *s, const char *address, bool reports)
 	return NULL;
 }
 
-struct err *source_open_node(struct source *s, const char *address)
+struct err *source_open_node(struct source *s, const char *address, const char *directory)
 {
 	close_place(s);
-	return source_read_key(s) ?: try_node(s, address, false);
+	return source_read_key(s) ?: try_node(s, address, directory, false);
 }
 
 /* A node that was replaced while it was down still has earlier backups, so all are asked. */
@@ -215,7 +224,7 @@ static struct err *open_nodes(struct source *s, const char *list)
 	}
 	TRY(source_read_key(s));
 	VALUE_FOR(address, &addresses) {
-		scoped_err struct err *e = try_node(s, value_cstr(a, address), true);
+		scoped_err struct err *e = try_node(s, value_cstr(a, address), "", true);
 
 		if (e != NULL)
 			progress("%s", e->message);
@@ -244,7 +253,12 @@ struct err *source_open(struct source *s, const char *name)
 	if (stat(name, &st) != 0)
 		return err_errno(errno, "cannot open '%s'", name);
 	if (S_ISDIR(st.st_mode)) {
-		s->place.dir = name;
+		const bool is_target =
+			access(arena_printf(&s->arena, "%s/" BACKUP_DIRECTORY_ID_FILE, name),
+			       F_OK) == 0;
+
+		s->place.dir = is_target ? arena_printf(&s->arena, "%s/" BACKUP_STORE_CLUSTER, name)
+					 : name;
 		return backup_place_list(&s->place, "", &s->catalog);
 	}
 	s->place.file = name;

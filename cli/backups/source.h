@@ -35,7 +35,9 @@ struct err *source_read_key(struct source *s) MUST_CHECK;
 /* Lists a directory, one file, s3://BUCKET/PREFIX, or the latest of node://ADDRESS,... */
 struct err *source_open(struct source *s, const char *name) MUST_CHECK;
 struct err *source_open_bucket(struct source *s, const Tripod__Backup__Bucket *bucket) MUST_CHECK;
-struct err *source_open_node(struct source *s, const char *address) MUST_CHECK;
+/* `directory` as for node_store_use_directory; "": the disk of the node. */
+struct err *source_open_node(struct source *s, const char *address,
+			     const char *directory) MUST_CHECK;
 bool source_is_on_nodes(const char *name);
 /* The series that a restore reads, or the reason why it refuses. `prefix` may be NULL. */
 struct err *source_choose(const struct source *s, const char *name, const char *prefix,

@@ -10,8 +10,10 @@
 
 #include <stdio.h>
 
+#include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/orders/service.h"
 #include "cli/access/disk_keys.h"
+#include "cli/backups/age.h"
 #include "cli/grammar/confirm.h"
 #include "cli/join/members.h"
 #include "cli/output/listing.h"
@@ -193,16 +195,66 @@ static const char *name_subject(struct arena *a, const Tripod__V1__Machine *m)
 	return arena_printf(a, "%s (%s)", machine_name(m), name_roles(a, m));
 }
 
+/* [fields: unchecked] */
+static struct err *warn_of_volume_backups(const struct request_target *to, struct arena *a,
+					  const char *node)
+{
+	struct value secrets;
+
+	TRY(request_api(to, "GET",
+			"/api/v1/namespaces/" VOLUME_REPOSITORY_NAMESPACE
+			"/secrets?fieldSelector=type%3D" VOLUME_REPOSITORY_TYPE,
+			NULL, a, &secrets));
+	VALUE_FOR(secret, value_get(&secrets, "items")) {
+		const struct value state = volume_document_get(a, secret, VOLUME_REPOSITORY_NOTE);
+
+		if (value_count(value_get(&state, "backups")) > 0 &&
+		    strcmp(volume_repository_machine(a, &state), node) == 0)
+			progress("warning: it stores backups of the claim %s",
+				 terminal_printable(
+					 a, arena_printf(a, "%s/%s",
+							 value_get_cstr(a, &state, "namespace"),
+							 value_get_cstr(a, &state, "claim"))));
+	}
+	return NULL;
+}
+
+static struct err *warn_of_backups(struct state_client *c, struct arena *a, const char *node)
+{
+	const Tripod__V1__BackupStatus *b;
+	Tripod__V1__ClusterStatus *status;
+	struct ready_masters ready;
+
+	TRY(request_status(&c->targets[c->current], a, &status));
+	b = backup_status_of(status);
+	if (b != NULL && strcmp(b->node, node) == 0)
+		progress("warning: it stores copies of the cluster's backups; another node gets "
+			 "new ones");
+	if (b != NULL &&
+	    bytes_has_prefix(BYTES_STR(b->directory), BYTES_STR(arena_printf(a, "%s:", node))))
+		progress("warning: it has the directory for all backups, which fail until you run "
+			 "'tripod backup configure --directory'");
+	TRY(query_ready(&c->masters, NULL, &ready));
+	return warn_of_volume_backups(&ready.targets[0], a, node);
+}
+
 struct err *machines_check_removal(struct state_client *c, const struct call *call,
 				   bool abandons_volumes, Tripod__V1__MachineList **ret)
 {
 	Tripod__V1__MachinesRequest r = make_removal(call, abandons_volumes);
+	scoped_err struct err *e = NULL;
+	const char *node;
 
 	r.dry_run = true;
 	TRY(send_request(c, &r, call->a, ret));
 	for (size_t i = 0; i < (*ret)->n_last_copy; i++)
 		progress("warning: it has the last copy of the claim %s",
 			 terminal_printable(call->a, (*ret)->last_copy[i]));
+	node = (*ret)->n_machine > 0 ? (*ret)->machine[0]->node : "";
+	/* A removal must not depend on the right to read Secrets. */
+	e = node[0] != '\0' ? warn_of_backups(c, call->a, node) : NULL;
+	if (e != NULL)
+		progress("warning: it may store backups: %s", e->message);
 	return NULL;
 }
 

@@ -9,7 +9,7 @@
 #include "cli/client/state_client.h"
 #include "proto/out/tripod/orders.pb-c.h"
 
-/* A dry run, which warns of each last copy of a volume. *ret has one machine. */
+/* A dry run, which warns of each last copy of a volume, and of stored backups. *ret has one machine. */
 struct err *machines_check_removal(struct state_client *c, const struct call *call,
 				   bool abandons_volumes, Tripod__V1__MachineList **ret) MUST_CHECK;
 struct err *machines_remove(struct state_client *c, const struct call *call, bool abandons_volumes,

@@ -51,8 +51,8 @@ const char *backups_name_siblings(struct arena *a, const struct value *backup)
 struct err *backups_list(const struct claim_call *c, const char *ns, const char *claim,
 			 struct value *ret)
 {
-	static const char *const shared[] = { "namespace", "claim",  "uid",  "repository",
-					      "template",  "damage", "store" };
+	static const char *const shared[] = { "namespace",  "claim",    "uid",
+					      "repository", "template", "damage" };
 	struct value secrets, all = value_list();
 
 	TRY(object_list(c, SECRETS "?fieldSelector=type%3D" VOLUME_REPOSITORY_TYPE, &secrets));
@@ -70,6 +70,8 @@ struct err *backups_list(const struct claim_call *c, const char *ns, const char 
 				continue;
 			for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
 				value_take(c->a, &row, &state, shared[i]);
+			value_set_nonempty(c->a, &row, "store",
+					   volume_repository_machine(c->a, &state));
 			value_set_str(c->a, &row, "secret", metadata_name(c->a, secret));
 			value_set(c->a, &row, "with", value_list());
 			value_append(c->a, &all, row);

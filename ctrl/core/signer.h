@@ -20,13 +20,16 @@ struct signer_names {
 
 /* Where the backups of volumes go. Strings are in the arena. */
 struct backup_target {
-	const char *bucket;  /* With its credentials, encoded for a task of an agent; "" = none. */
+	const char *bucket;  /* With its credentials, encoded for a grant; "" = none. */
 	const char *refusal; /* Why nothing may be written there now; NULL = no reason. */
-	const char *epoch;   /* Changes with the lineage, the bucket and the recovery key. */
+	const char *epoch;   /* Changes with the lineage, the target and the recovery key. */
 	uint32_t lineage;
 	bool is_copy; /* The cluster was restored, and its original may still run. */
 	const char *new_name, *new_password; /* Random, for a new repository. */
-	bool uses_nodes;                     /* There is no bucket that restic can write to. */
+	bool uses_nodes;        /* There is no directory, and no bucket that restic can write to. */
+	const char *master_url; /* Of this master's API, which serves the bucket. */
+	/* The node that serves the directory, its identity, and both for a grant; NULL = none. */
+	const char *directory_node, *directory_id, *directory;
 };
 
 struct signer {

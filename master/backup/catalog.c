@@ -413,13 +413,10 @@ static bool has_written_since(const struct catalog *c, uint32_t lineage, int64_t
 
 /* Another lineage may be the original of which this cluster is a copy, with a retention of its own. */
 void catalog_expire_former(struct catalog *c, const struct backup_retention *r,
-			   const uint64_t *members)
+			   const uint64_t *members, size_t own)
 {
 	int64_t now_ms = r->current->start_ms;
-	size_t own = 0;
 
-	for (size_t i = 0; i < c->count; i++)
-		own += c->series[i].files->member == r->current->member;
 	for (size_t i = 0; i < c->count; i++) {
 		struct backup_series *s = &c->series[i];
 

@@ -79,8 +79,9 @@ struct backup_retention {
 };
 /* For the series of one master; the rules are in docs/internals/store/backup.md. */
 void catalog_expire(struct catalog *c, const struct backup_retention *r);
-/* For the series of all masters: only those of other ids than `members`, which ends with 0. */
+/* For the series of all masters: only those of other ids than `members`, which ends with 0.
+ * `own` is the number of this master's series in its target. */
 void catalog_expire_former(struct catalog *c, const struct backup_retention *r,
-			   const uint64_t *members);
+			   const uint64_t *members, size_t own);
 
 #endif

@@ -15,6 +15,7 @@
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/os/system_clock.h"
+#include "base/url.h"
 #include "master/backup/digest.h"
 #include "net/http/http_client.h"
 
@@ -28,13 +29,15 @@
 #define PIECE_BYTES   ((size_t)256 << 10)
 #define ENTRY_BYTES   128 /* Of a list. */
 #define ENTRY_VALUES  5
-#define MESSAGE_BYTES 200
+#define MESSAGE_BYTES 400
 
 struct node_store {
 	struct address address;
 	struct arena arena;
 	const char *server_name; /* NULL: it is not verified. */
 	const char *authorization;
+	const char *directory;  /* Escaped for a query; "": none. */
+	const char *repository; /* Its path. */
 	struct tls *tls;
 	const _Atomic uint64_t *deadline_ms;
 	struct loop *loop;
@@ -104,6 +107,7 @@ struct err *node_store_new(const char *address, struct tls *tls,
 	n->address = parsed;
 	n->server_name = arena_host(&n->arena, address);
 	n->authorization = BACKUP_MASTER_AUTHORIZATION;
+	n->directory = "";
 	n->tls = tls_ref(tls);
 	n->deadline_ms = deadline_ms;
 	n->loop = loop_new("node-store");
@@ -125,6 +129,30 @@ struct err *node_store_new_reader(const char *address, const struct recovery_key
 	(*ret)->server_name = NULL;
 	(*ret)->authorization = arena_printf(&(*ret)->arena, "Bearer %s", token.text);
 	return NULL;
+}
+
+struct err *node_store_new_for_task(const char *url, struct tls *tls, struct node_store **ret)
+{
+	const struct url u = url_split(BYTES_STR(url));
+	scoped_buf authorization = { 0 };
+	scoped_arena a = { 0 };
+
+	if (u.authority.len == 0)
+		return err_new(ERR_UNAVAILABLE, "it has no address");
+	TRY(node_store_new(arena_text(&a, u.authority), tls, NULL, ret));
+	buf_add_str(&authorization, "Basic ");
+	buf_add_base64(&authorization, BYTES_STR(arena_printf(&a, "%s:", arena_text(&a, u.user))));
+	(*ret)->authorization = arena_text(&(*ret)->arena, buf_bytes(&authorization));
+	(*ret)->repository = arena_text(&(*ret)->arena, u.path);
+	return NULL;
+}
+
+void node_store_use_directory(struct node_store *n, const char *directory)
+{
+	scoped_buf escaped = { 0 };
+
+	buf_add_escaped(&escaped, BYTES_STR(directory), "");
+	n->directory = arena_text(&n->arena, buf_bytes(&escaped));
 }
 
 static void on_pool_closed(void *loop)
@@ -224,7 +252,7 @@ static void on_tick(struct loop_timer *timer)
 	if (is_late(x->store))
 		cancel_exchange(x, &too_late);
 	else if (x->stalled_ms >= STALLED_MS)
-		cancel_exchange(x, err_new(ERR_TIMEOUT, "the node has not answered for %d s",
+		cancel_exchange(x, err_new(ERR_TIMEOUT, "the store has not answered for %d s",
 					   STALLED_MS / 1000));
 	else
 		loop_timer_start(timer, TICK_MS);
@@ -268,13 +296,17 @@ static struct err *attempt_request(struct node_store *n, struct exchange *x)
 
 static struct err *make_refusal(struct exchange *x)
 {
+	static const enum err_code known[] = { ERR_NOT_FOUND, ERR_ALREADY_EXISTS, ERR_NO_SPACE,
+					       ERR_TOO_MANY_REQUESTS };
 	const size_t len = min(x->answer.len, (size_t)MESSAGE_BYTES);
 	enum err_code code = ERR_UNAVAILABLE;
 
-	if (x->status == 401)
+	if (x->status == 401 && x->store->repository == NULL)
 		return err_new(ERR_UNAUTHORIZED, "the node has no backups with this recovery key");
-	if (x->status == 409 || x->status == 507)
-		code = x->status == 409 ? ERR_ALREADY_EXISTS : ERR_NO_SPACE;
+	for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
+		if (x->status == err_code_http(known[i]))
+			code = known[i];
+	}
 	for (size_t i = 0; i < len; i++) {
 		if (x->answer.data[i] < ' ' || x->answer.data[i] > '~')
 			x->answer.data[i] = '?';
@@ -327,7 +359,9 @@ struct err *node_store_list(struct node_store *n, const char *prefix, struct cat
 	scoped_arena a = { 0 };
 	struct value files;
 
-	TRY(list_folder(n, &a, arena_printf(&a, FILES "?prefix=%s", prefix), &files));
+	TRY(list_folder(n, &a,
+			arena_printf(&a, FILES "?prefix=%s&directory=%s", prefix, n->directory),
+			&files));
 	VALUE_FOR(file, &files) {
 		const char *name = value_get_cstr(&a, file, "name");
 		const int64_t bytes = value_integer(value_get(file, "size"));
@@ -343,14 +377,14 @@ struct err *node_store_list(struct node_store *n, const char *prefix, struct cat
 
 struct err *node_store_get(struct node_store *n, const char *name, struct byte_sink to)
 {
-	scoped_free char *path = mem_printf(FILES "%s", name);
+	scoped_free char *path = mem_printf(FILES "%s?directory=%s", name, n->directory);
 
 	return send_request(n, (struct exchange){ "GET", path, .to = to }, NULL);
 }
 
 struct err *node_store_delete(struct node_store *n, const char *name)
 {
-	scoped_free char *path = mem_printf(FILES "%s", name);
+	scoped_free char *path = mem_printf(FILES "%s?directory=%s", name, n->directory);
 
 	return send_request(n, (struct exchange){ "DELETE", path }, NULL);
 }
@@ -366,7 +400,7 @@ struct err *node_store_put(struct node_store *n, const char *name, int fd)
 
 	TRY(digest_of_file(fd, &digest));
 	hash = format_digest(digest);
-	x.path = arena_printf(&a, FILES "%s?sha256=%s", name, hash.text);
+	x.path = arena_printf(&a, FILES "%s?sha256=%s&directory=%s", name, hash.text, n->directory);
 	if (digest.bytes > (int64_t)PIECE_BYTES)
 		x.file_bytes = digest.bytes; /* Its connection cannot be used again. */
 	else
@@ -419,4 +453,39 @@ struct err *node_store_dismiss_other_keys(struct node_store *n, const struct rec
 				NULL));
 	}
 	return NULL;
+}
+
+/* ---- repositories ---- */
+
+static struct err *count_bytes(void *total, struct bytes piece)
+{
+	*(size_t *)total += piece.len;
+	return NULL;
+}
+
+struct err *node_store_has(struct node_store *n, const char *name, bool *ret)
+{
+	const bool is_folder = name[strlen(name) - 1] == '/';
+	scoped_free char *path = mem_printf("%s%s", n->repository, name);
+	size_t bytes = 0;
+	struct err *e = send_request(
+		n, (struct exchange){ "GET", path, .to = { count_bytes, &bytes } }, NULL);
+
+	*ret = e == NULL && (!is_folder || bytes > strlen("[]"));
+	if (e != NULL && (is_folder || e->code != ERR_NOT_FOUND))
+		return e;
+	err_free(e);
+	return NULL;
+}
+
+/* The store of a bucket deletes some objects with each request. */
+struct err *node_store_erase(struct node_store *n)
+{
+	for (;;) {
+		struct err *e = send_request(n, (struct exchange){ "DELETE", n->repository }, NULL);
+
+		if (e == NULL || e->code != ERR_TOO_MANY_REQUESTS)
+			return e;
+		err_free(e);
+	}
 }

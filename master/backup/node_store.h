@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The backups of the cluster on a node, through the port of its agent. All calls block, and run a loop of
- * their own; one thread at a time.
+ * The client of a store of backups: for those of the cluster on a node, and for the repository of a task.
+ * All calls block, and run a loop of their own; one thread at a time.
  */
 #ifndef MASTER_BACKUP_NODE_STORE_H
 #define MASTER_BACKUP_NODE_STORE_H
@@ -21,6 +21,11 @@ struct err *node_store_new(const char *address, struct tls *tls,
  */
 struct err *node_store_new_reader(const char *address, const struct recovery_key *key,
 				  struct node_store **ret) MUST_CHECK;
+/* For a task, with the URL that restic gets. `tls` has the certificate of its node. */
+struct err *node_store_new_for_task(const char *url, struct tls *tls,
+				    struct node_store **ret) MUST_CHECK;
+/* The cluster's files then lie in this directory, as from backup_directory_encode. */
+void node_store_use_directory(struct node_store *n, const char *directory);
 void node_store_free(struct node_store *n);
 
 /* Adds the files whose names begin with `prefix`. */
@@ -35,5 +40,10 @@ struct err *node_store_admit_key(struct node_store *n, const struct recovery_key
 				 bool *ret_has_others) MUST_CHECK;
 struct err *node_store_dismiss_other_keys(struct node_store *n,
 					  const struct recovery_key *key) MUST_CHECK;
+
+/* For a task: does the file exist, or has the folder, which ends with a slash, any? */
+struct err *node_store_has(struct node_store *n, const char *name, bool *ret) MUST_CHECK;
+/* For a task: deletes its repository. */
+struct err *node_store_erase(struct node_store *n) MUST_CHECK;
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: see placement.h. While the current node works, a round decodes only that Node and the former ones.
+ * io: see placement.h. While the current node works, a round reads only that Node and the former ones.
+ * The age of a Node decides between equals, so that masters agree without coordination.
  */
 #define LOG_COMPONENT "backup"
 #include "master/backup/placement.h"
@@ -13,10 +14,11 @@
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/proxy/node_proxy.h"
+#include "api/server/verbs/prefix_state.h"
 #include "base/address.h"
 #include "base/log.h"
 #include "base/os/file.h"
-#include "master/backup/node_choice.h"
+#include "ctrl/volume/backup/choice.h"
 #include "master/backup/place.h"
 
 /* A line with the name of the current node, and one for each former node. */
@@ -95,17 +97,6 @@ static void set_current(struct placement *p, const struct upload_node *node)
 
 /* ---- Nodes ---- */
 
-static const struct store_kv *find_node(const struct placement_round *round, const char *name)
-{
-	scoped_free char *key = mem_printf(KEYS_NODES "%s", name);
-
-	for (size_t i = 0; i < round->count && name[0] != '\0'; i++) {
-		if (bytes_eq_str(store_kv_key(round->nodes[i]), key))
-			return round->nodes[i];
-	}
-	return NULL;
-}
-
 /* One that is absent or damaged is empty. */
 static struct value read_node(struct arena *a, const struct store_kv *kv)
 {
@@ -145,6 +136,21 @@ static bool is_ready(const struct value *node)
 	return condition_is(value_get(node, "status"), "Ready", "True");
 }
 
+/* Zeroed if locate_node fails. */
+static struct upload_node find_node(const struct placement *p, const char *name, bool must_be_ready)
+{
+	scoped_arena a = { 0 };
+	struct store_kv *kv =
+		store_get_now(p->store, BYTES_STR(arena_printf(&a, KEYS_NODES "%s", name)), NULL);
+	struct upload_node at;
+	struct value node;
+
+	if (!locate_node(&a, kv, &node, &at) || (must_be_ready && !is_ready(&node)))
+		at = (struct upload_node){ 0 };
+	store_kv_unref(kv);
+	return at;
+}
+
 /* A witness has no backups, so its machine counts as a node. */
 static bool is_on_master(struct arena *a, const struct store_status *st,
 			 const struct upload_node *node)
@@ -159,19 +165,28 @@ static bool is_on_master(struct arena *a, const struct store_status *st,
 	return false;
 }
 
-static struct value list_master_zones(struct arena *a, const struct placement_round *round)
+static const char *read_zone(struct arena *a, const struct value *node)
 {
-	struct value zones = value_list();
+	return arena_text(a, value_bytes(metadata_label(node, ZONE_LABEL)));
+}
 
-	for (size_t i = 0; i < round->status.member_count; i++) {
-		const struct store_member *m = &round->status.members[i];
-		const struct value node = read_node(a, find_node(round, m->name));
+/* They have the data and its key, also without a Node. Returns their number. */
+static size_t list_masters(struct arena *a, const struct placement *p,
+			   const struct store_status *st, struct backup_node *ret)
+{
+	size_t count = 0;
+
+	for (const struct store_member *m = st->members; m < st->members + st->member_count; m++) {
+		struct store_kv *kv = store_get_now(
+			p->store, BYTES_STR(arena_printf(a, KEYS_NODES "%s", m->name)), NULL);
+		const struct value node = read_node(a, kv);
 
 		if (!m->witness)
-			value_append(a, &zones,
-				     value_str(value_cstr(a, metadata_label(&node, ZONE_LABEL))));
+			ret[count++] = (struct backup_node){ m->name, read_zone(a, &node),
+							     .is_reader = true };
+		store_kv_unref(kv);
 	}
-	return zones;
+	return count;
 }
 
 /* ---- the choice ---- */
@@ -193,86 +208,81 @@ static int64_t measure_backups(const struct placement *p)
 static const char *choose_node(struct arena *a, struct placement *p,
 			       const struct placement_round *round)
 {
-	struct backup_candidate *nodes = arena_alloc(a, round->count * sizeof(*nodes));
-	const struct value zones = list_master_zones(a, round);
-	const struct backup_candidate *chosen = NULL;
+	struct store_range_result all = { 0 };
+	struct backup_node *nodes;
+	const struct backup_node *chosen = NULL;
 	bool any_is_ready = false;
-	size_t count = 0;
+	size_t masters, count;
 
-	for (size_t i = 0; i < round->count; i++) {
+	prefix_range(p->store, a, KEYS_NODES, &all);
+	nodes = arena_alloc(a, (all.kv_count + round->status.member_count) * sizeof(*nodes));
+	count = masters = list_masters(a, p, &round->status, nodes);
+	for (size_t i = 0; i < all.kv_count; i++) {
 		scoped_arena scratch = { 0 };
 		struct upload_node at;
 		struct value node;
 		bool is_current;
 
-		if (!locate_node(&scratch, round->nodes[i], &node, &at) ||
+		if (!locate_node(&scratch, all.kvs[i], &node, &at) ||
 		    is_on_master(&scratch, &round->status, &at))
 			continue;
 		is_current = strcmp(at.name, p->current.name) == 0;
 		any_is_ready |= is_ready(&node);
-		nodes[count++] = (struct backup_candidate){
+		nodes[count++] = (struct backup_node){
 			.name = arena_strdup(a, at.name),
 			.created = at.created,
 			.free_bytes = strtoll(
 				value_cstr(&scratch,
 					   metadata_annotation(&node, BACKUP_STORE_FREE_NOTE)),
 				NULL, 10),
-			.is_ready = is_ready(&node),
-			.shares_zone = value_list_has(
-				&zones,
-				BYTES_STR(value_cstr(&scratch, metadata_label(&node, ZONE_LABEL)))),
-			.is_current = is_current,
+			.zone = read_zone(a, &node),
+			.is_usable = is_ready(&node),
+			.is_store = is_current,
 			.has_failed =
 				is_current ? round->has_failed : find_former(p, at.name) != NULL,
 		};
 	}
-	if (count > 0)
-		chosen = backup_choose_node(nodes, count, measure_backups(p));
+	for (size_t i = 0; i < all.kv_count; i++)
+		store_kv_unref(all.kvs[i]);
+	if (count > masters)
+		chosen = backup_choose_lasting_store(nodes, count, measure_backups(p));
 	p->lacks_room = chosen == NULL && any_is_ready;
 	return chosen != NULL ? chosen->name : "";
 }
 
 static struct upload_node find_current(struct placement *p, const struct placement_round *round)
 {
+	const struct upload_node at = find_node(p, p->current.name, false);
 	scoped_arena a = { 0 };
-	struct upload_node at;
-	struct value node;
 
-	p->lacks_room = false;
-	if (round->has_bucket)
-		return (struct upload_node){ 0 };
-	if (!round->has_failed && locate_node(&a, find_node(round, p->current.name), &node, &at) &&
-	    !is_on_master(&a, &round->status, &at))
+	if (!round->has_failed && at.created != 0 && !is_on_master(&a, &round->status, &at))
 		return at;
-	if (locate_node(&a, find_node(round, choose_node(&a, p, round)), &node, &at))
-		return at;
-	return (struct upload_node){ 0 };
+	return find_node(p, choose_node(&a, p, round), false);
 }
 
 /* A deleted Node stays in the list, since its machine may join again with the files. */
-static struct upload_node find_node_to_clear(const struct placement *p,
-					     const struct placement_round *round)
+static struct upload_node find_node_to_clear(const struct placement *p)
 {
-	for (size_t i = 0; i < PLACEMENT_FORMER_MAX; i++) {
-		scoped_arena a = { 0 };
-		struct upload_node at;
-		struct value node;
+	struct upload_node at = { 0 };
 
-		if (locate_node(&a, find_node(round, p->former[i]), &node, &at) && is_ready(&node))
-			return at;
-	}
-	return (struct upload_node){ 0 };
+	for (size_t i = 0; i < PLACEMENT_FORMER_MAX && at.created == 0; i++)
+		at = find_node(p, p->former[i], true);
+	return at;
 }
 
-struct err *placement_update(struct placement *p, const struct placement_round *round)
+struct err *placement_update(struct placement *p, const struct backup_settings *settings,
+			     const struct placement_round *round)
 {
-	struct upload_node current;
+	struct upload_node current = { 0 };
 
 	if (!p->is_loaded)
 		load_names(p);
 	forget_former(p, round->cleared);
-	current = find_current(p, round);
+	p->lacks_room = false;
+	p->host = find_node(p, settings->directory != NULL ? settings->directory->node : "", false);
+	if (settings->s3 == NULL && settings->directory == NULL)
+		current = find_current(p, round);
 	set_current(p, &current);
-	p->to_clear = find_node_to_clear(p, round);
+	p->to_clear = find_node_to_clear(p);
 	return p->is_unsaved ? save_names(p) : NULL;
 }

@@ -11,10 +11,12 @@
 
 #define PLACEMENT_FORMER_MAX 8
 
-/* The caller sets `data_dir`, and zeroes the rest. */
+/* The caller sets the first two members, and zeroes the rest. */
 struct placement {
 	const char *data_dir;
+	struct store *store;
 	struct upload_node current;  /* Without a name: there is none. */
+	struct upload_node host;     /* Of the directory that is the target; the same. */
 	struct upload_node to_clear; /* A former one that is ready; the same. */
 	bool lacks_room;             /* There is none, although a node is ready. */
 
@@ -23,15 +25,13 @@ struct placement {
 };
 
 struct placement_round {
-	struct store_kv **nodes; /* All Nodes. */
-	size_t count;
 	struct store_status status;
-	bool has_bucket; /* It takes the place of a node. */
 	bool has_failed; /* The copies to the current node, for too long. */
 	char cleared
 		[UPLOAD_NODE_NAME_BYTES]; /* A former node that has no copies any more, or "". */
 };
-/* After an error, the choice is valid but not yet remembered. */
-struct err *placement_update(struct placement *p, const struct placement_round *round) MUST_CHECK;
+/* A bucket or directory takes the place of a node. After an error, the choice is valid but not yet remembered. */
+struct err *placement_update(struct placement *p, const struct backup_settings *settings,
+			     const struct placement_round *round) MUST_CHECK;
 
 #endif

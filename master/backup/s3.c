@@ -10,6 +10,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/encoding.h"
 #include "base/limits.h"
 #include "base/os/system_clock.h"
 #include "master/backup/s3_signature.h"
@@ -39,7 +40,11 @@ struct s3 {
 struct exchange {
 	struct s3 *s3;
 	const char *method, *url;
-	int fd; /* The body of a PUT. */
+	int fd; /* The body of a PUT, unless `from` has it. */
+	struct byte_source from;
+	const char *checksum;
+	const char *range; /* "FIRST-LAST"; NULL: all. */
+	int64_t range_bytes;
 	struct digest body;
 	struct bytes md5;    /* Of the body. A bucket with Object Lock demands it. */
 	char region[64];     /* Of the bucket, if the response names it. */
@@ -91,7 +96,10 @@ static size_t on_data(char *data, size_t one, size_t len, void *user)
 {
 	struct exchange *x = user;
 
-	if (x->to.write != NULL && get_status(x->s3) == 200) {
+	if (x->range != NULL && get_status(x->s3) / 100 == 2 &&
+	    (get_status(x->s3) != 206 || x->passed + (int64_t)len > x->range_bytes)) {
+		x->error = err_new(ERR_IO, "S3 sends another range than it was asked for");
+	} else if (x->to.write != NULL && get_status(x->s3) == (x->range != NULL ? 206 : 200)) {
 		x->passed += (int64_t)len;
 		x->error = x->to.write(x->to.data, BYTES(data, len));
 	} else if (x->answer.len + len > ANSWER_BYTES_MAX) {
@@ -116,11 +124,23 @@ static size_t on_header(char *data, size_t one, size_t len, void *user)
 	return len;
 }
 
+static size_t read_source(struct exchange *x, char *data, size_t room)
+{
+	const size_t len = (size_t)min((int64_t)room, x->body.bytes - x->sent);
+
+	x->error = len > 0 ? x->from.read(x->from.data, data, len) : NULL;
+	x->sent += (int64_t)len;
+	return x->error == NULL ? len : CURL_READFUNC_ABORT;
+}
+
 static size_t on_read(char *data, size_t one, size_t len, void *user)
 {
 	struct exchange *x = user;
-	ssize_t n = x->body.bytes > 0 ? pread(x->fd, data, len, x->sent) : 0;
+	ssize_t n;
 
+	if (x->from.read != NULL)
+		return read_source(x, data, len);
+	n = x->body.bytes > 0 ? pread(x->fd, data, len, x->sent) : 0;
 	if (n < 0) {
 		x->error = err_errno(errno, "cannot read");
 		return CURL_READFUNC_ABORT;
@@ -138,8 +158,9 @@ static int on_progress(void *user, curl_off_t total, curl_off_t now, curl_off_t 
 /* Returns the headers, which the caller frees after the request. */
 static struct curl_slist *set_signature(struct arena *a, const struct exchange *x)
 {
-	const struct s3_request request = { x->method, x->url, x->body, arena_text(a, x->md5),
-					    system_wall_s() };
+	const struct s3_request request = { x->method,       x->url,
+					    x->body,         arena_text(a, x->md5),
+					    system_wall_s(), x->checksum };
 	const struct curl_library *lib = x->s3->lib;
 	struct curl_slist *headers = NULL;
 
@@ -171,6 +192,9 @@ static void set_options(struct exchange *x)
 	curl_library_prepare(lib, c, &transfer);
 	lib->curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, x->method);
 	lib->curl_easy_setopt(c, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	lib->curl_easy_setopt(c, CURLOPT_RANGE, x->range);
+	if (strcmp(x->method, "HEAD") == 0)
+		lib->curl_easy_setopt(c, CURLOPT_NOBODY, 1L);
 	if (ca.len > 0) {
 		lib->curl_easy_setopt(c, CURLOPT_CAINFO_BLOB, &ca);
 		lib->curl_easy_setopt(c, CURLOPT_CAPATH, NULL);
@@ -231,12 +255,6 @@ static struct err *renew_role(struct s3 *s)
 	return NULL;
 }
 
-struct err *s3_credentials(struct s3 *s, const Tripod__Backup__Bucket **ret)
-{
-	*ret = &s->signer;
-	return renew_role(s);
-}
-
 /* Where a refusal says that the bucket is. */
 static const char *describe_location(struct arena *a, const struct exchange *x)
 {
@@ -273,8 +291,10 @@ static struct err *attempt_request(struct exchange *x)
 								  : ERR_UNAVAILABLE,
 			       "%s: %s", s->bucket->endpoint, s->lib->curl_easy_strerror(code));
 	status = get_status(s);
-	if (status == 200 || status == 204)
+	if (status == 200 || status == 204 || status == 206)
 		return NULL;
+	if (status == 404 && strcmp(x->method, "HEAD") == 0)
+		return err_new(ERR_NOT_FOUND, "the bucket has no such object");
 	return err_new(status >= 500 || status == 429 ? ERR_UNAVAILABLE : ERR_IO,
 		       "%s s3://%s: HTTP %ld %.64s%s: %.200s", x->method, s->bucket->name, status,
 		       s3_xml_text(&a, buf_bytes(&x->answer), "Code"), describe_location(&a, x),
@@ -289,7 +309,7 @@ static struct err *send_request(struct exchange *x)
 		struct err *e = attempt_request(x);
 
 		if (e == NULL || e->code != ERR_UNAVAILABLE || x->error != NULL || x->passed > 0 ||
-		    attempt == ATTEMPTS)
+		    (x->from.read != NULL && x->sent > 0) || attempt == ATTEMPTS)
 			return e;
 		err_free(e);
 		poll(NULL, 0, PAUSE_MS * attempt);
@@ -301,13 +321,40 @@ static struct err *send_request(struct exchange *x)
 static struct err *request_object(const char *name, struct exchange x)
 {
 	const Tripod__Backup__Bucket *b = x.s3->bucket;
+	scoped_buf escaped = { 0 };
 	scoped_arena a = { 0 };
 	struct err *e;
 
-	x.url = arena_printf(&a, "%s/%s%s", s3_bucket_url(&a, b), b->prefix, name);
+	buf_add_escaped(&escaped, BYTES_STR(name), "/");
+	x.url = arena_printf(&a, "%s/%s%s", s3_bucket_url(&a, b), b->prefix,
+			     arena_text(&a, buf_bytes(&escaped)));
 	e = send_request(&x);
 	buf_deinit(&x.answer);
+	if (e == NULL && x.range != NULL && x.passed != x.range_bytes)
+		return err_new(ERR_IO, "S3 sends less than it was asked for");
 	return e;
+}
+
+struct err *s3_measure(struct s3 *s, const char *name, int64_t *ret_bytes)
+{
+	curl_off_t bytes = -1;
+
+	TRY(request_object(name, (struct exchange){ .s3 = s, .method = "HEAD" }));
+	s->lib->curl_easy_getinfo(s->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &bytes);
+	*ret_bytes = bytes;
+	return bytes >= 0 ? NULL : err_new(ERR_IO, "S3 does not tell the size of an object");
+}
+
+struct err *s3_get_range(struct s3 *s, const char *name, int64_t offset, int64_t bytes,
+			 struct byte_sink to)
+{
+	scoped_free char *range =
+		mem_printf("%lld-%lld", (long long)offset, (long long)(offset + bytes - 1));
+
+	return request_object(
+		name,
+		(struct exchange){
+			.s3 = s, .method = "GET", .range = range, .range_bytes = bytes, .to = to });
 }
 
 struct err *s3_get(struct s3 *s, const char *name, struct byte_sink to)
@@ -359,11 +406,40 @@ struct err *s3_put(struct s3 *s, const char *name, int fd)
 	return c.offset == x.body.bytes ? NULL : refuse_copy();
 }
 
+/*
+ * Object Lock demands Content-MD5 or a checksum, and the MD5 of a stream is not known in advance. Other
+ * servers refuse the header of the checksum. So after status 400, the next upload tries the other way.
+ */
+struct err *s3_put_stream(struct s3 *s, const char *name, struct digest content,
+			  struct byte_source from)
+{
+	static _Atomic bool sends_checksum;
+	struct exchange x = { .s3 = s, .method = "PUT", .from = from, .body = content };
+	scoped_buf checksum = { 0 };
+	struct err *e;
+
+	if (sends_checksum) {
+		buf_add_base64(&checksum, BYTES(content.sha256, sizeof(content.sha256)));
+		buf_add_byte(&checksum, '\0');
+		x.checksum = (const char *)checksum.data;
+	}
+	e = request_object(name, x);
+	if (e != NULL && (get_status(s) == 400 || get_status(s) == 501))
+		sends_checksum = x.checksum == NULL;
+	return e;
+}
+
 /* ---- ListObjectsV2 ---- */
 
-/* Replaces the token; empty: this was the last page. */
-static struct err *read_page(const char *folder, struct bytes xml, struct catalog *c,
-			     struct buf *token)
+struct walk {
+	const char *prefix; /* With that of the bucket. */
+	bool descends;
+	struct err *(*visit)(void *data, const char *name, int64_t bytes);
+	void *data;
+	struct buf token; /* Of the next page; empty: the first one, or there is none. */
+};
+
+static struct err *read_page(const struct s3 *s, struct bytes xml, struct walk *w)
 {
 	scoped_arena a = { 0 };
 	const char *truncated = s3_xml_text(&a, xml, "IsTruncated");
@@ -371,21 +447,22 @@ static struct err *read_page(const char *folder, struct bytes xml, struct catalo
 	bool more = strcmp(truncated, "false") != 0;
 	struct bytes object;
 
-	if (more && (next[0] == '\0' || bytes_eq_str(buf_bytes(token), next)))
+	if (more && (next[0] == '\0' || bytes_eq_str(buf_bytes(&w->token), next)))
 		return err_new(ERR_PROTOCOL, "the endpoint does not answer with a list of objects");
-	buf_reset(token);
-	buf_add_str(token, more ? next : "");
+	buf_reset(&w->token);
+	buf_add_str(&w->token, more ? next : "");
 	while (s3_xml_next(&xml, "Contents", &object)) {
 		const char *key = s3_xml_text(&a, object, "Key");
 
-		if (strncmp(key, folder, strlen(folder)) == 0)
-			TRY(catalog_add(c, key + strlen(folder),
-					strtoll(s3_xml_text(&a, object, "Size"), NULL, 10)));
+		if (strncmp(key, w->prefix, strlen(w->prefix)) == 0 &&
+		    strstr(key + strlen(w->prefix), "..") == NULL)
+			TRY(w->visit(w->data, key + strlen(s->bucket->prefix),
+				     strtoll(s3_xml_text(&a, object, "Size"), NULL, 10)));
 	}
 	return NULL;
 }
 
-static struct err *list_page(struct s3 *s, const char *prefix, struct catalog *c, struct buf *token)
+static struct err *list_page(struct s3 *s, struct walk *w)
 {
 	struct exchange x = { .s3 = s, .method = "GET" };
 	scoped_arena a = { 0 };
@@ -393,95 +470,49 @@ static struct err *list_page(struct s3 *s, const char *prefix, struct catalog *c
 	struct err *e;
 
 	buf_printf(&url, "%s%s?", s3_bucket_url(&a, s->bucket), s->bucket->virtual_host ? "/" : "");
-	if (token->len > 0) {
+	if (w->token.len > 0) {
 		buf_add_str(&url, "continuation-token=");
-		buf_add_escaped(&url, buf_bytes(token), "");
+		buf_add_escaped(&url, buf_bytes(&w->token), "");
 		buf_add_byte(&url, '&');
 	}
-	buf_add_str(&url, "delimiter=%2F&list-type=2&prefix=");
-	buf_add_escaped(&url, BYTES_STR(s->bucket->prefix), "");
-	buf_add_escaped(&url, BYTES_STR(prefix), "");
-	buf_add_byte(&url, '\0');
-	x.url = (const char *)url.data;
-	e = send_request(&x);
-	if (e == NULL)
-		e = read_page(s->bucket->prefix, buf_bytes(&x.answer), c, token);
+	buf_printf(&url, "%slist-type=2&prefix=", w->descends ? "" : "delimiter=%2F&");
+	buf_add_escaped(&url, BYTES_STR(w->prefix), "");
+	x.url = arena_text(&a, buf_bytes(&url));
+	e = send_request(&x) ?: read_page(s, buf_bytes(&x.answer), w);
 	buf_deinit(&x.answer);
 	return e;
+}
+
+static struct err *list_pages(struct s3 *s, const char *prefix, struct walk w)
+{
+	scoped_free char *whole = mem_printf("%s%s", s->bucket->prefix, prefix);
+	struct err *e;
+	int pages = 0;
+
+	w.prefix = whole;
+	do
+		e = pages++ < PAGES_MAX
+			    ? list_page(s, &w)
+			    : err_new(ERR_TOO_LARGE, "the list of objects has more than %d pages",
+				      PAGES_MAX);
+	while (e == NULL && w.token.len > 0);
+	buf_deinit(&w.token);
+	return e;
+}
+
+static struct err *add_to_catalog(void *c, const char *name, int64_t bytes)
+{
+	return catalog_add(c, name, bytes);
 }
 
 struct err *s3_list(struct s3 *s, const char *prefix, struct catalog *c)
 {
-	scoped_buf token = { 0 };
-
-	for (int page = 0; page < PAGES_MAX; page++) {
-		TRY(list_page(s, prefix, c, &token));
-		if (token.len == 0)
-			return NULL;
-	}
-	return err_new(ERR_TOO_LARGE, "the list of objects has more than %d pages", PAGES_MAX);
+	return list_pages(s, prefix, (struct walk){ .visit = add_to_catalog, .data = c });
 }
 
-struct err *s3_has_objects(struct s3 *s, const char *prefix, bool *ret)
+struct err *s3_walk(struct s3 *s, const char *prefix,
+		    struct err *(*visit)(void *data, const char *name, int64_t bytes), void *data)
 {
-	struct exchange x = { .s3 = s, .method = "GET" };
-	scoped_arena a = { 0 };
-	scoped_buf url = { 0 };
-	struct bytes xml, object;
-	const char *truncated;
-	struct err *e;
-
-	buf_printf(&url, "%s%s?list-type=2&prefix=", s3_bucket_url(&a, s->bucket),
-		   s->bucket->virtual_host ? "/" : "");
-	buf_add_escaped(&url, BYTES_STR(arena_printf(&a, "%s%s", s->bucket->prefix, prefix)), "");
-	x.url = arena_text(&a, buf_bytes(&url));
-	e = send_request(&x);
-	xml = buf_bytes(&x.answer);
-	truncated = e == NULL ? s3_xml_text(&a, xml, "IsTruncated") : "";
-	if (e == NULL && truncated[0] == '\0')
-		e = err_new(ERR_PROTOCOL, "the endpoint does not answer with a list of objects");
-	*ret = strcmp(truncated, "false") != 0 || s3_xml_next(&xml, "Contents", &object);
-	buf_deinit(&x.answer);
-	return e;
-}
-
-static struct err *delete_listed(struct s3 *s, const char *prefix, struct bytes xml, bool *ret_more)
-{
-	scoped_arena a = { 0 };
-	struct bytes object;
-
-	*ret_more = strcmp(s3_xml_text(&a, xml, "IsTruncated"), "true") == 0;
-	while (s3_xml_next(&xml, "Contents", &object)) {
-		const char *key = s3_xml_text(&a, object, "Key");
-		scoped_buf name = { 0 };
-
-		if (strncmp(key, prefix, strlen(prefix)) != 0 ||
-		    strstr(key + strlen(prefix), "..") != NULL)
-			return err_new(ERR_PROTOCOL, "S3 lists an object outside of %s", prefix);
-		buf_add_escaped(&name, BYTES_STR(key + strlen(s->bucket->prefix)), "/");
-		TRY(s3_delete(s, arena_text(&a, buf_bytes(&name))));
-	}
-	return NULL;
-}
-
-struct err *s3_delete_folder(struct s3 *s, const char *folder)
-{
-	scoped_arena a = { 0 };
-	const char *prefix = arena_printf(&a, "%s%s", s->bucket->prefix, folder);
-	scoped_buf url = { 0 };
-	bool more = true;
-
-	buf_printf(&url, "%s%s?list-type=2&prefix=", s3_bucket_url(&a, s->bucket),
-		   s->bucket->virtual_host ? "/" : "");
-	buf_add_escaped(&url, BYTES_STR(prefix), "");
-	buf_add_byte(&url, '\0');
-	for (int page = 0; more && page < PAGES_MAX; page++) {
-		struct exchange x = { s, "GET", (const char *)url.data };
-		struct err *e =
-			send_request(&x) ?: delete_listed(s, prefix, buf_bytes(&x.answer), &more);
-
-		buf_deinit(&x.answer);
-		TRY(e);
-	}
-	return more ? err_new(ERR_TOO_LARGE, "objects remain in %s", prefix) : NULL;
+	return list_pages(s, prefix,
+			  (struct walk){ .descends = true, .visit = visit, .data = data });
 }

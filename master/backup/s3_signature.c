@@ -77,6 +77,7 @@ const char **s3_request_sign(struct arena *a, const struct s3_request *r,
 	} sorted[] = {
 		{ "content-md5", r->md5 },
 		{ "host", format_host(a, &u) },
+		{ "x-amz-checksum-sha256", r->checksum ?: "" },
 		{ "x-amz-content-sha256", body_hash },
 		{ "x-amz-date", moment },
 		{ "x-amz-security-token", signer->session_token },

@@ -16,6 +16,7 @@ struct s3_request {
 	struct digest body;
 	const char *md5; /* The value of Content-MD5; "": none. */
 	int64_t now_s;
+	const char *checksum; /* That of x-amz-checksum-sha256; NULL: none. */
 };
 
 /* The header lines to send, Host among them, and then NULL. `signer` has passed s3_bucket_check. */

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "api/machinery/codec/json.h"
+#include "base/encoding.h"
 #include "base/url.h"
 
 #define SCHEME     "s3://"
@@ -97,6 +98,28 @@ struct err *s3_bucket_check(const Tripod__Backup__Bucket *b)
 		       ? NULL
 		       : err_new(ERR_BAD_REQUEST,
 				 "an instance role needs the URL of the metadata service");
+}
+
+const char *s3_bucket_encode(struct arena *a, const Tripod__Backup__Bucket *b)
+{
+	uint8_t *packed = arena_alloc(a, tripod__backup__bucket__get_packed_size(b));
+	scoped_buf text = { 0 };
+
+	buf_add_base64(&text, BYTES(packed, tripod__backup__bucket__pack(b, packed)));
+	return arena_text(a, buf_bytes(&text));
+}
+
+struct err *s3_bucket_decode(struct arena *a, struct bytes text, Tripod__Backup__Bucket **ret)
+{
+	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, a };
+	uint8_t *packed = arena_alloc(a, BASE64_DECODED_MAX(text.len) + 1);
+	size_t len;
+
+	*ret = base64_decode(text, packed, &len)
+		       ? tripod__backup__bucket__unpack(&allocator, len, packed)
+		       : NULL;
+	return *ret != NULL ? s3_bucket_check(*ret)
+			    : err_new(ERR_BAD_REQUEST, "bucket: cannot be decoded");
 }
 
 const char *s3_bucket_url(struct arena *a, const Tripod__Backup__Bucket *b)

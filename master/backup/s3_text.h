@@ -11,6 +11,10 @@ bool s3_is_url(const char *text);
 struct err *s3_url_parse(struct arena *a, const char *url, Tripod__Backup__Bucket *b) MUST_CHECK;
 /* Refuses texts that would change the meaning of a URL, a header or a signature. */
 struct err *s3_bucket_check(const Tripod__Backup__Bucket *b) MUST_CHECK;
+/* With its credentials, in base64. Decoding also checks it. */
+const char *s3_bucket_encode(struct arena *a, const Tripod__Backup__Bucket *b);
+struct err *s3_bucket_decode(struct arena *a, struct bytes text,
+			     Tripod__Backup__Bucket **ret) MUST_CHECK;
 /* The URL of a checked bucket, without a slash at its end. */
 const char *s3_bucket_url(struct arena *a, const Tripod__Backup__Bucket *b);
 /* Printable ASCII without spaces, which a header can carry. */

@@ -3,7 +3,7 @@
  * wiring: the loop samples the store's revision once a second and starts rounds. Four tasks have a
  * thread each, so that the target never delays the local files, and a full backup never delays changes:
  *
- *                 to disk     to the target: the bucket, or else a node
+ *                 to disk     to the target: a bucket, a directory or a node
  *   changes       recording   following
  *   full backups  writing     copying      their threads end when they are idle
  *
@@ -21,7 +21,6 @@
 #include "api/server/hold.h"
 #include "api/server/prefix_watch.h"
 #include "api/server/state/backup_report.h"
-#include "api/server/verbs/prefix_state.h"
 #include "base/array.h"
 #include "base/log.h"
 #include "base/progress.h"
@@ -99,8 +98,9 @@ struct backup_schedule {
 	enum hold hold; /* In that round: the targets may still be those of the original cluster. */
 	struct placement placement;
 	struct placement_round placing;
-	struct arena nodes; /* Has placing.nodes. */
-	enum { TO_NOWHERE, TO_DISK, TO_DISK_AND_S3, TO_DISK_AND_NODE } destination;
+	/* CHOSEN: the bucket or directory of the settings. */
+	enum { TO_NOWHERE, TO_DISK, TO_DISK_AND_CHOSEN, TO_DISK_AND_NODE } destination;
+	char directory[sizeof(((struct backup_report *)0)->directory)]; /* Of that round, or "". */
 	struct recorded {
 		struct backup_file head;
 		int64_t full_revision, request;
@@ -141,13 +141,17 @@ static struct err *record_round(struct backup_schedule *s, const struct store_kv
 	TRY(recovery_key_save(s->config->pki, &settings.key));
 	if (s->hold == HOLD_RESTORE)
 		settings.s3 = NULL;
-	s->placing.has_bucket = settings.s3 != NULL;
+	if (s->hold != HOLD_NONE) /* It calls no node. */
+		settings.directory = NULL;
+	snprintf(s->directory, sizeof(s->directory), "%s",
+		 settings.directory != NULL ? backup_directory_describe(&a, settings.directory)
+					    : "");
 	if (s->hold == HOLD_NONE && !settings.off && !round.last)
-		e = placement_update(&s->placement, &s->placing);
+		e = placement_update(&s->placement, &settings, &s->placing);
 	if (settings.off)
 		s->destination = TO_NOWHERE;
-	else if (settings.s3 != NULL)
-		s->destination = TO_DISK_AND_S3;
+	else if (settings.s3 != NULL || settings.directory != NULL)
+		s->destination = TO_DISK_AND_CHOSEN;
 	else
 		s->destination = s->placement.current.created != 0 ? TO_DISK_AND_NODE : TO_DISK;
 	round.has_target = s->destination > TO_DISK;
@@ -168,7 +172,10 @@ static struct err *upload_round(struct upload_task *u, const struct store_kv *se
 
 	TRY(read_settings(u->schedule, secret, &a, &settings));
 	return err_wrap(uploader_run(&u->uploader, &settings, &u->order), "cannot copy to %s",
-			u->order.node.created != 0 ? u->order.node.name : "S3");
+			u->order.node.created != 0 ? u->order.node.name
+			: settings.directory != NULL
+				? backup_directory_describe(&a, settings.directory)
+				: "S3");
 }
 
 static void run_recording(struct loop_job *job)
@@ -345,12 +352,12 @@ static void on_left(struct loop_job *job)
 	struct backup_schedule *s = container_of(job, struct backup_schedule, copying.task.job);
 	struct upload_task *u = &s->copying;
 
-	if (u->task.error == NULL) {
-		strcpy(s->copies.cleared, u->order.node.name);
-	} else {
+	if (u->task.error != NULL)
 		log_warn("earlier copies of backups stay on a node", LOG_ERR(u->task.error));
+	if (u->order.reached)
+		strcpy(s->copies.cleared, u->order.node.name);
+	else
 		s->copies.leave_ms = loop_now_ms(s->loop) + LEAVE_RETRY_MS;
-	}
 	err_free(u->task.error);
 	u->task.error = NULL;
 	end_task(s, &u->task, "");
@@ -408,9 +415,10 @@ static bool plan_upload(struct upload_task *u, enum upload_goal goal, const stru
 		u->order.node = s->placement.to_clear;
 	else if (s->destination == TO_DISK_AND_NODE)
 		u->order.node = s->placement.current;
+	u->order.host = s->placement.host;
 	u->order.is_short_of_room = s->copies.was_full;
 	u->saved_ms = of->saved.time_ms;
-	if (goal != UPLOAD_BACKLOG)
+	if (goal != UPLOAD_BACKLOG && goal != UPLOAD_LEAVE)
 		return true;
 	_Static_assert(ARRAY_SIZE(st.members) < ARRAY_SIZE(u->order.members), "all ids fit");
 	store_status_get(s->store, &st);
@@ -475,10 +483,6 @@ static void follow_placement(struct backup_schedule *s)
 	const struct upload_node *node = &s->placement.current;
 	struct node_copies *c = &s->copies;
 
-	for (size_t i = 0; i < s->placing.count; i++)
-		store_kv_unref(s->placing.nodes[i]);
-	s->placing.count = 0;
-	arena_reset(&s->nodes);
 	if (node->created != c->node.created) {
 		c->chosen_ms = loop_now_ms(s->loop);
 		c->was_full = c->is_full = false;
@@ -517,7 +521,8 @@ static void on_recorded(struct loop_job *job)
 	s->report.full_ms = current->head.start_ms;
 	s->recorded = (struct recorded){ current->head, current->full_revision, current->request };
 	s->report.local_ms = current->saved.time_ms;
-	s->report.has_s3 = s->destination == TO_DISK_AND_S3;
+	s->report.has_s3 = s->destination == TO_DISK_AND_CHOSEN;
+	strcpy(s->report.directory, s->directory);
 	publish_report(s);
 	begin_uploads(s);
 }
@@ -548,12 +553,8 @@ static void take_sample(struct backup_schedule *s, const struct store_status *st
 static void prepare_placing(struct backup_schedule *s, const struct store_status *st)
 {
 	struct node_copies *c = &s->copies;
-	struct store_range_result nodes = { 0 };
 
-	prefix_range(s->store, &s->nodes, KEYS_NODES, &nodes);
 	s->placing = (struct placement_round){
-		.nodes = nodes.kvs,
-		.count = nodes.kv_count,
 		.status = *st,
 		.has_failed = c->failing_ms != 0 &&
 			      loop_now_ms(s->loop) >= max(c->failing_ms, c->chosen_ms) + REPLACE_MS,
@@ -683,7 +684,7 @@ struct backup_schedule *backup_schedule_start(struct store *store, struct vault 
 	s->following = s->copying =
 		(struct upload_task){ .schedule = s,
 				      .uploader = { config->dir, &s->deadline_ms, agents } };
-	s->placement.data_dir = config->dir;
+	s->placement = (struct placement){ config->dir, store };
 	sem_init(&s->stopped, 0, 0);
 	loop_timer_init(&s->timer, loop, on_second);
 	loop_post(loop, &s->start, on_start);
@@ -735,7 +736,6 @@ void backup_schedule_end(struct backup_schedule *s)
 	end_idle_thread(&s->following.task);
 	end_idle_thread(&s->copying.task);
 	store_kv_unref(s->secret);
-	arena_deinit(&s->nodes);
 	sem_destroy(&s->stopped);
 	free(s->samples);
 	free(s);

@@ -3,14 +3,17 @@
 #include "master/backup/settings.h"
 
 #include "api/machinery/input/human_time.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/encoding.h"
 #include "base/os/file.h"
 #include "base/rand.h"
 #include "master/backup/records.h"
 
-#define BY_CA         "settingsForCA"
-#define BY_KEY        "settingsForRecoveryKey"
-#define KEY_BYTES_MAX 65536
+#define BY_CA           "settingsForCA"
+#define BY_KEY          "settingsForRecoveryKey"
+#define KEY_BYTES_MAX   65536
+#define PATH_BYTES_MAX  1024
+#define NODE_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789.-"
 
 struct err *backup_settings_begin(const char *pki, struct backup_settings *ret)
 {
@@ -46,6 +49,33 @@ const char *backup_bucket_describe(struct arena *a, const Tripod__Backup__Bucket
 			    b->no_delete ? ", no deletions" : "");
 }
 
+const char *backup_directory_describe(struct arena *a, const Tripod__Backup__Directory *d)
+{
+	return d != NULL ? arena_printf(a, "%s:%s", d->node, d->path) : "none";
+}
+
+const char *backup_directory_encode(struct arena *a, const Tripod__Backup__Directory *d)
+{
+	return arena_printf(a, "%s:%s", d->id, d->path);
+}
+
+struct err *backup_directory_make(struct arena *a, const char *node, const char *path,
+				  const char *id, Tripod__Backup__Directory **ret)
+{
+	Tripod__Backup__Directory *d = ARENA_NEW(a, Tripod__Backup__Directory);
+
+	if (node[0] == '\0' || node[strspn(node, NODE_CHARACTERS)] != '\0' || path[0] != '/' ||
+	    strlen(path) > PATH_BYTES_MAX ||
+	    (id[0] != '\0' && !backup_repository_name_is_valid(id)))
+		return err_new(ERR_BAD_REQUEST, "a directory has the form NODE:/PATH");
+	tripod__backup__directory__init(d);
+	d->node = (char *)node;
+	d->path = (char *)path;
+	d->id = (char *)id;
+	*ret = d;
+	return NULL;
+}
+
 static struct err *read_ca_key(const char *pki, struct buf *out)
 {
 	scoped_free char *path = mem_printf("%s/peer-ca.key", pki);
@@ -65,6 +95,7 @@ static struct value seal_with(struct arena *a, struct bytes key, const struct ba
 	message.interval_ms = s->interval_ms;
 	message.keep = (uint32_t)s->keep;
 	message.s3 = s->s3;
+	message.directory = s->directory;
 	ASSERT(record_writer_add(w, RECORD(SETTINGS, .settings = &message)) == NULL);
 	ASSERT(record_writer_finish(w) == NULL);
 	record_writer_free(w);
@@ -112,7 +143,12 @@ static struct err *take_settings(void *data, const Tripod__Backup__Record *recor
 	u->settings.interval_ms = m->interval_ms;
 	u->settings.keep = m->keep;
 	u->settings.s3 = m->s3 != NULL ? copy_bucket(u->arena, m->s3) : NULL;
-	return NULL;
+	if (m->directory == NULL)
+		return NULL;
+	return backup_directory_make(u->arena, arena_strdup(u->arena, m->directory->node),
+				     arena_strdup(u->arena, m->directory->path),
+				     arena_strdup(u->arena, m->directory->id),
+				     &u->settings.directory);
 }
 
 static bool unseal_with(struct arena *a, struct bytes key, const struct value *item,

@@ -27,7 +27,9 @@ struct backup_settings {
 	bool off;
 	int64_t interval_ms;
 	size_t keep;
-	Tripod__Backup__Bucket *s3; /* NULL = none. */
+	/* The target: at most one of these, and otherwise nodes. */
+	Tripod__Backup__Bucket *s3;
+	Tripod__Backup__Directory *directory;
 };
 
 /* The defaults, with the recovery key of `pki` or else a new one. */
@@ -45,5 +47,12 @@ bool backup_settings_unseal_by_key(struct arena *a, const struct recovery_key *k
 struct value backup_settings_schedule(struct arena *a, const struct backup_settings *s);
 /* For people, without the credentials. */
 const char *backup_bucket_describe(struct arena *a, const Tripod__Backup__Bucket *b);
+/* "NODE:PATH", or "none". */
+const char *backup_directory_describe(struct arena *a, const Tripod__Backup__Directory *d);
+/* What its agent needs to find it. */
+const char *backup_directory_encode(struct arena *a, const Tripod__Backup__Directory *d);
+/* Checks the texts, which it borrows. The identity may be empty until the agent has told it. */
+struct err *backup_directory_make(struct arena *a, const char *node, const char *path,
+				  const char *id, Tripod__Backup__Directory **ret) MUST_CHECK;
 
 #endif

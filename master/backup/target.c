@@ -6,6 +6,7 @@
 #include "base/rand.h"
 #include "master/backup/catalog.h"
 #include "master/backup/digest.h"
+#include "master/backup/s3_text.h"
 #include "master/backup/settings.h"
 
 #define EPOCH_BYTES    5
@@ -32,34 +33,31 @@ static const char *format_hex(struct arena *a, const uint8_t *bytes, size_t len)
 	return text;
 }
 
+static const char *name_place(struct arena *a, const struct backup_settings *s)
+{
+	if (s->directory != NULL)
+		return s->directory->id;
+	if (s->s3 == NULL || s->s3->no_delete)
+		return "nodes";
+	return arena_printf(a, "%s %s %s", s->s3->endpoint, s->s3->name, s->s3->prefix);
+}
+
 static const char *make_epoch(struct arena *a, const struct backup_settings *s,
 			      const struct backup_target *t)
 {
-	const char *place = t->uses_nodes ? "nodes"
-					  : arena_printf(a, "%s %s %s", s->s3->endpoint,
-							 s->s3->name, s->s3->prefix);
-	const char *text =
-		arena_printf(a, "%08x %s %s", t->lineage, place, recovery_key_format(a, &s->key));
+	const char *text = arena_printf(a, "%08x %s %s", t->lineage, name_place(a, s),
+					recovery_key_format(a, &s->key));
 	const struct digest digest = digest_of_bytes(BYTES_STR(text));
 
 	return format_hex(a, digest.sha256, EPOCH_BYTES);
 }
 
-static const char *encode_bucket(struct arena *a, const Tripod__Backup__Bucket *b)
+static const char *find_own_url(struct arena *a, const struct store_status *st)
 {
-	uint8_t *packed = arena_alloc(a, tripod__backup__bucket__get_packed_size(b));
-	scoped_buf text = { 0 };
-
-	buf_add_base64(&text, BYTES(packed, tripod__backup__bucket__pack(b, packed)));
-	return arena_text(a, buf_bytes(&text));
-}
-
-/* restic cannot use an endpoint with a path. */
-static bool is_readable(const Tripod__Backup__Bucket *b)
-{
-	const char *host = b != NULL ? strstr(b->endpoint, "//") : NULL;
-
-	return host != NULL && strchr(host + 2, '/') == NULL;
+	for (size_t i = 0; i < st->member_count; i++)
+		if (st->members[i].id == st->member_id)
+			return arena_strdup(a, st->members[i].api_url);
+	return "";
 }
 
 struct err *backup_target_unseal(struct arena *a, struct store *store, const char *pki,
@@ -72,14 +70,20 @@ struct err *backup_target_unseal(struct arena *a, struct store *store, const cha
 	TRY(backup_settings_unseal(a, pki, secret, &s));
 	store_status_get(store, &st);
 	rand_secure(random, sizeof(random));
-	*ret = (struct backup_target){ .bucket = is_readable(s.s3) ? encode_bucket(a, s.s3) : "",
+	*ret = (struct backup_target){ .bucket = s.s3 != NULL ? s3_bucket_encode(a, s.s3) : "",
+				       .master_url = find_own_url(a, &st),
 				       .lineage = backup_lineage_read(store, st.cluster_id),
 				       .new_name = format_hex(a, random, NAME_BYTES),
 				       .new_password =
 					       format_hex(a, random + NAME_BYTES, PASSWORD_BYTES) };
 	ret->is_copy = backup_lineage_is_copy(ret->lineage);
 	/* A lifecycle rule would expire old objects that new backups still need. */
-	ret->uses_nodes = !is_readable(s.s3) || s.s3->no_delete;
+	ret->uses_nodes = s.s3 != NULL ? s.s3->no_delete : s.directory == NULL;
+	if (s.directory != NULL) {
+		ret->directory_node = s.directory->node;
+		ret->directory_id = s.directory->id;
+		ret->directory = backup_directory_encode(a, s.directory);
+	}
 	ret->epoch = make_epoch(a, &s, ret);
 	if (s.off)
 		ret->refusal = "backups are off: run 'tripod backup configure --on'";

@@ -203,19 +203,39 @@ static struct err *delete_own(struct upload *x, const struct backup_retention *r
 	return NULL;
 }
 
-/* Only the recovery key proves that a series is of this cluster. Another master may be deleting it too. */
-static struct err *delete_former(struct upload *x, const struct backup_retention *r)
+static struct backup_retention make_retention(const struct upload *x)
 {
-	TRY(list_remote(x, ""));
-	catalog_expire_former(&x->there, r, x->order->members);
+	return (struct backup_retention){ x->settings->keep, x->settings->interval_ms, INT64_MAX,
+					  &x->order->head };
+}
+
+static size_t count_own_series(const struct upload *x, const struct catalog *c)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < c->count; i++)
+		count += c->series[i].files->member == x->order->head.member;
+	return count;
+}
+
+/* Only the recovery key proves that a series is of this cluster. */
+static bool is_of_cluster(const struct upload *x, const struct backup_series *s)
+{
+	scoped_err struct err *e = backup_place_check_key(&x->remote, s->files, &x->settings->key);
+
+	return e == NULL;
+}
+
+/* In a list of all series. Another master may be deleting them too. */
+static struct err *delete_former(struct upload *x, size_t own)
+{
+	const struct backup_retention r = make_retention(x);
+
+	catalog_expire_former(&x->there, &r, x->order->members, own);
 	for (size_t i = 0; i < x->there.count; i++) {
 		const struct backup_series *s = &x->there.series[i];
-		scoped_err struct err *unproven = NULL;
 
-		if (!s->expired || !has_time(x))
-			continue;
-		unproven = backup_place_check_key(&x->remote, s->files, &x->settings->key);
-		if (unproven == NULL)
+		if (s->expired && has_time(x) && is_of_cluster(x, s))
 			TRY(delete_series(x, s));
 	}
 	return NULL;
@@ -244,8 +264,7 @@ static struct err *dismiss_earlier_keys(struct upload *x)
 static struct err *work_off_backlog(struct upload *x)
 {
 	const struct backup_file *head = &x->order->head;
-	const struct backup_retention r = { x->settings->keep, x->settings->interval_ms, INT64_MAX,
-					    head };
+	const struct backup_retention r = make_retention(x);
 	struct backup_text own = backup_member_name(head->member);
 	const bool deletes = x->remote.node != NULL || !x->settings->s3->no_delete;
 
@@ -260,7 +279,7 @@ static struct err *work_off_backlog(struct upload *x)
 	if (has_time(x) && deletes)
 		TRY(delete_own(x, &r));
 	if (has_time(x) && deletes)
-		TRY(delete_former(x, &r));
+		TRY(list_remote(x, "") ?: delete_former(x, count_own_series(x, &x->there)));
 	if (has_time(x) && x->remote.node != NULL)
 		TRY(dismiss_earlier_keys(x));
 	x->order->reached = has_time(x);
@@ -269,12 +288,30 @@ static struct err *work_off_backlog(struct upload *x)
 
 /* ---- nodes ---- */
 
+/* No other master would delete the series of one that has left. */
+static bool awaits_expiry(const struct upload *x)
+{
+	for (const struct backup_series *s = x->there.series; s < x->there.series + x->there.count;
+	     s++) {
+		const uint64_t *member = x->order->members;
+
+		while (*member != 0 && *member != s->files->member)
+			member++;
+		if (*member == 0 && !s->expired && is_of_cluster(x, s))
+			return true;
+	}
+	return false;
+}
+
+/* The present target has all local series by now. */
 static struct err *leave_node(struct upload *x)
 {
 	TRY(list_remote(x, backup_member_name(x->order->head.member).text));
 	for (size_t i = 0; i < x->there.count; i++)
 		TRY(delete_series(x, &x->there.series[i]));
-	x->order->reached = true;
+	TRY(backup_place_list(&x->local, "", &x->here));
+	TRY(list_remote(x, "") ?: delete_former(x, count_own_series(x, &x->here)));
+	x->order->reached = !awaits_expiry(x);
 	return NULL;
 }
 
@@ -311,6 +348,25 @@ static struct err *pursue_goal(struct upload *x)
 	return e;
 }
 
+static struct err *open_target(struct upload *x)
+{
+	const Tripod__Backup__Directory *directory = x->settings->directory;
+	const struct upload_order *order = x->order;
+	const struct uploader *u = x->uploader;
+	scoped_arena a = { 0 };
+
+	if (order->node.created != 0)
+		return node_store_new(order->node.address, u->tls, u->deadline_ms, &x->remote.node);
+	if (directory == NULL)
+		return s3_new(x->settings->s3, u->deadline_ms, &x->remote.s3);
+	if (strcmp(order->host.name, directory->node) != 0)
+		return err_new(ERR_NOT_FOUND, "the cluster has no such node: see 'tripod backup "
+					      "configure --directory'");
+	TRY(node_store_new(order->host.address, u->tls, u->deadline_ms, &x->remote.node));
+	node_store_use_directory(x->remote.node, backup_directory_encode(&a, directory));
+	return NULL;
+}
+
 struct err *uploader_run(struct uploader *u, const struct backup_settings *settings,
 			 struct upload_order *order)
 {
@@ -321,9 +377,7 @@ struct err *uploader_run(struct uploader *u, const struct backup_settings *setti
 	order->reached = count_known(u, order) > order->head.number;
 	if (order->reached)
 		return NULL;
-	TRY(order->node.created != 0
-		    ? node_store_new(order->node.address, u->tls, u->deadline_ms, &x.remote.node)
-		    : s3_new(settings->s3, u->deadline_ms, &x.remote.s3));
+	TRY(open_target(&x));
 	e = pursue_goal(&x);
 	u->last = *order;
 	backup_place_close(&x.remote);

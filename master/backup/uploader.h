@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies the files of one master to a bucket or a node, and deletes expired ones there. Blocks. */
+/* Copies the files of one master to the target, and deletes expired ones there. Blocks. */
 #ifndef MASTER_BACKUP_UPLOADER_H
 #define MASTER_BACKUP_UPLOADER_H
 
@@ -17,14 +17,15 @@ enum upload_goal {
 	UPLOAD_CHANGES, /* Of the series, if the target has its full backup. */
 	UPLOAD_SERIES,  /* With its full backup, and with what is appended meanwhile. */
 	UPLOAD_BACKLOG, /* Some seconds' worth of all other series, and then of deletions. */
-	UPLOAD_LEAVE,   /* Deletes this master's series from a former node. */
+	UPLOAD_LEAVE,   /* Deletes this master's series from a former node, and expired ones. */
 };
 struct upload_order {
 	enum upload_goal goal;
 	struct backup_file head;   /* The last file of an open series. */
 	int64_t settings_revision; /* Other settings may name another bucket. */
 	uint64_t members[8];       /* The cluster's Raft ids, and 0. */
-	struct upload_node node;   /* The target; without one, the bucket of the settings. */
+	struct upload_node node;   /* The target; without one, that of the settings. */
+	struct upload_node host;   /* Serves the directory of the settings. */
 	bool is_short_of_room;     /* The backlog only deletes. */
 	bool reached;              /* Out: nothing is left to do for this goal. */
 };

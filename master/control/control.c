@@ -163,6 +163,7 @@ static void lane_init(struct control *c, size_t i)
 						  .front_proxy_key = c->config.front_proxy_key,
 						  .aggregated = c->config.aggregated,
 						  .audit = c->config.audit,
+						  .backups = c->config.backups,
 						  .local_only = true,
 						  .cluster = c->config.cluster,
 						  .version = c->config.version,

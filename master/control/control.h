@@ -14,6 +14,7 @@
 #include "daemon/config/config.h"
 #include "daemon/control_clock.h"
 
+struct api_backup_store;
 struct cloud_settings;
 struct control_component;
 struct control;
@@ -30,7 +31,8 @@ struct control_config {
 	const char *front_proxy_cert, *front_proxy_key;
 	struct aggregate_documents *aggregated;
 	struct audit_log *audit;
-	const char *name; /* Of this master. */
+	const struct api_backup_store *backups; /* NULL: none. */
+	const char *name;                       /* Of this master. */
 	const char *cluster;
 	const char *version;
 	const char *kubernetes_version;

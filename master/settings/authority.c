@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: the functions of struct settings_authority. [fields: unchecked] */
-#include "base/encoding.h"
 #include "daemon/config/layers.h"
 #include "master/backup/catalog.h"
 #include "master/backup/s3_text.h"
@@ -31,7 +30,7 @@ static struct err *read_schedule(struct arena *a, const struct value *schedule,
 	struct fields {
 		bool enabled;
 		int64_t interval_ms, keep;
-		const char *s3;
+		const char *s3, *directory;
 	} f = { !s->off, s->interval_ms, (int64_t)s->keep };
 	static const struct config_key keys[] = {
 		{ "enabled", KEY_FLAG, .master = offsetof(struct fields, enabled) },
@@ -40,6 +39,7 @@ static struct err *read_schedule(struct arena *a, const struct value *schedule,
 		{ "keep", KEY_NUMBER, .master = offsetof(struct fields, keep), .min = 1,
 		  .max = BACKUP_KEEP_MAX },
 		{ "s3", KEY_TEXT, .master = offsetof(struct fields, s3) },
+		{ "directory", KEY_TEXT, .master = offsetof(struct fields, directory) },
 		{ 0 },
 	};
 	struct config_reader r = { a };
@@ -52,22 +52,33 @@ static struct err *read_schedule(struct arena *a, const struct value *schedule,
 	if (r.errors == NULL && f.s3 != NULL && strcmp(f.s3, backup_bucket_describe(a, s->s3)) != 0)
 		return SETTING_ERROR(
 			"s3 cannot be changed here: use 'tripod backup configure --s3'");
+	if (r.errors == NULL && f.directory != NULL &&
+	    strcmp(f.directory, backup_directory_describe(a, s->directory)) != 0)
+		return SETTING_ERROR("directory cannot be changed here: use 'tripod backup "
+				     "configure --directory'");
 	return r.errors;
 }
 
-static struct err *read_bucket(struct arena *a, const struct value *coded,
-			       Tripod__Backup__Bucket **ret)
+/* NULL stays, and null is none. A new target replaces one of the other kind. */
+static struct err *read_target(struct arena *a, const struct value *bucket,
+			       const struct value *directory, struct backup_settings *s)
 {
-	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, a };
-	uint8_t *packed = arena_alloc(a, BASE64_DECODED_MAX(value_bytes(coded).len) + 1);
-	size_t len;
+	const bool has_bucket = bucket != NULL && bucket->type != VALUE_NULL;
+	const bool has_directory = directory != NULL && directory->type != VALUE_NULL;
 
-	*ret = NULL;
-	if (coded->type == VALUE_NULL)
+	if (bucket != NULL || has_directory)
+		s->s3 = NULL;
+	if (directory != NULL || has_bucket)
+		s->directory = NULL;
+	if (has_bucket && has_directory)
+		return SETTING_ERROR("backups have either a bucket or a directory");
+	if (has_bucket)
+		return s3_bucket_decode(a, value_bytes(bucket), &s->s3);
+	if (!has_directory)
 		return NULL;
-	if (base64_decode(value_bytes(coded), packed, &len))
-		*ret = tripod__backup__bucket__unpack(&allocator, len, packed);
-	return *ret != NULL ? s3_bucket_check(*ret) : SETTING_ERROR("bucket: cannot be decoded");
+	return backup_directory_make(a, value_get_cstr(a, directory, "node"),
+				     value_get_cstr(a, directory, "path"),
+				     value_get_cstr(a, directory, "id"), &s->directory);
 }
 
 /* The recovery key and the credentials of S3 leave the master only in sealed form. */
@@ -75,20 +86,22 @@ static struct err *convert_backup(struct arena *a, const char *pki, struct value
 {
 	struct value *secret = value_get(body, "secret"), schedule = value_object();
 	const struct value *given = value_get(body, "schedule"),
-			   *bucket = value_get(body, "bucket");
+			   *bucket = value_get(body, "bucket"),
+			   *directory = value_get(body, "directory");
 	struct backup_settings s;
 
 	if (secret == NULL || secret->type != VALUE_OBJECT)
 		return SETTING_ERROR("secret: an object is required");
 	TRY(value_get(secret, "data") != NULL ? backup_settings_unseal(a, pki, secret, &s)
 					      : backup_settings_begin(pki, &s));
-	if (bucket != NULL)
-		TRY(read_bucket(a, bucket, &s.s3));
-	if (given != NULL || bucket != NULL)
+	TRY(read_target(a, bucket, directory, &s));
+	if (given != NULL || bucket != NULL || directory != NULL)
 		TRY(read_schedule(a, given ?: &schedule, &s)
 			    ?: backup_settings_seal(a, pki, &s, secret));
 	schedule = backup_settings_schedule(a, &s);
 	value_set_str(a, &schedule, "s3", backup_bucket_describe(a, s.s3));
+	if (s.directory != NULL)
+		value_set_str(a, &schedule, "directory", backup_directory_describe(a, s.directory));
 	value_remove(body, "bucket");
 	value_set(a, body, "schedule", schedule);
 	return NULL;

@@ -103,9 +103,6 @@ static void read_restic(struct arena *a, struct bytes in)
 	err_free(restic_parse_snapshots(a, in, &list));
 	for (size_t i = 0; i < value_member_count(&list); i++)
 		ASSERT(restic_is_id(member_key(value_member_at(&list, i))));
-	list = restic_parse_damaged_packs(a, in);
-	VALUE_FOR(id, &list)
-		ASSERT(strspn(value_cstr(a, id), "0123456789abcdef") == id->len);
 	ASSERT(restic_parse_version(in) >= 0);
 	ASSERT(restic_classify(1, in) != RESTIC_DONE);
 	restic_missed_only_deleted(a, in, &list);

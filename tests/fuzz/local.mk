@@ -272,7 +272,7 @@ tests_fuzz_fuzz_agent_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_agent.c $(fuzz_n
 	tests/sim/stream_handover.c api/machinery/kubelet/cpus.c agent/runtime/log_entry.c edge/link/messages.c edge/port/gate.c \
 	edge/port/target.c
 tests_fuzz_fuzz_agent_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=loop_pipe_open,--wrap=loop_watch_fd
-tests_fuzz_fuzz_agent_LDADD = agent/server/libserver.a agent/storage/backups/libbackups.a agent/storage/disk/libdisk.a api/client/libclient.a $(fuzz_server_libs)
+tests_fuzz_fuzz_agent_LDADD = agent/server/libserver.a agent/storage/backups/libbackups.a agent/storage/disk/libdisk.a daemon/libdaemon.a api/client/libclient.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_agent_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_broker_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)

@@ -475,9 +475,9 @@ static struct reply serve(struct fake_client *c, struct arena *a, const struct c
 		return read_metrics(c, call);
 	if (strcmp(call->verb, "discover") == 0)
 		return discover(c);
-	ASSERT(k != NULL);
 	if (strcmp(t->subresource, "proxy") == 0)
 		return node_proxy(c);
+	ASSERT(k != NULL);
 	if (strcmp(call->verb, "create") == 0)
 		return create(c, a, call, k);
 	if (strcmp(call->verb, "list") == 0)

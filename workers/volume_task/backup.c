@@ -2,7 +2,7 @@
 /*
  * io: the backup of a claim and its siblings. [fields: unchecked]
  *
- *   check the repositories -> save all claims as of one moment -> delete old snapshots
+ *   check the repositories -> save all claims as of one moment
  *
  * If one claim cannot be saved, the task fails for all. Only a sibling that is empty, or whose
  * repository is unusable, fails alone: that can last, and must not cost the others all their backups.
@@ -80,7 +80,7 @@ static struct err *open_sources(struct backup *b, const struct value *paths)
 /* No repair is possible without deletions, so the controller begins a new repository. Takes `e`. */
 static struct err *report_damage(struct task_source *s, struct err *e)
 {
-	if (e != NULL && e->code == ERR_CORRUPT && restic_is_append_only(&s->restic))
+	if (e != NULL && e->code == ERR_CORRUPT)
 		value_set_str(s->a, s->answer, "damage", arena_strdup(s->a, e->message));
 	return e;
 }
@@ -95,31 +95,21 @@ static struct err *open_repository(struct task *t, struct task_source *s, bool *
 	return e;
 }
 
-/* Damage in the structure may come from a wrong pack, which only a check of all data names. */
 static struct err *prepare_repository(struct task *t, struct task_source *s)
 {
 	const bool is_suspect = value_true(value_get(s->request, "suspect"));
 	struct restic *r = &s->restic;
+	const char *damage;
 	bool exists = false;
-	struct err *e;
 
 	TRY(open_repository(t, s, &exists));
 	if (!exists)
 		return report_damage(s, restic_create_repository(r));
 	TRY(restic_list_snapshots(r));
-	if (!is_suspect)
-		TRY(restic_check(r, NULL, 0, &s->damage));
-	if (is_suspect || (s->damage.message != NULL && !restic_is_append_only(r) &&
-			   value_empty(value_get(s->request, "damage"))))
-		TRY(restic_check(r, "1/1", 0, &s->damage));
-	if (s->damage.message == NULL)
+	TRY(restic_check(r, is_suspect ? "1/1" : NULL, 0, &damage));
+	if (damage == NULL)
 		return NULL;
-	e = err_new(ERR_CORRUPT, "earlier backups may be damaged: %s", s->damage.message);
-	if (restic_is_append_only(r))
-		return report_damage(s, e);
-	source_warn(s, e);
-	return err_wrap(restic_repair(r, &s->damage),
-			"the repository fails its check, and cannot be repaired");
+	return report_damage(s, err_new(ERR_CORRUPT, "earlier backups may be damaged: %s", damage));
 }
 
 static struct err *prepare_repositories(struct backup *b)
@@ -137,28 +127,15 @@ static struct err *prepare_repositories(struct backup *b)
 	return NULL;
 }
 
-/* The new backup may have uploaded all that the earlier ones lacked. */
-static struct err *check_again(struct task_source *s)
-{
-	struct restic_damage left;
-
-	TRY(restic_check(&s->restic, NULL, 0, &left));
-	s->damage = left;
-	return NULL;
-}
-
 static void finish_source(struct task_source *s)
 {
 	source_warn(s, restic_check_missing(&s->restic));
-	source_warn(s, restic_forget_unlisted(&s->restic));
-	if (s->damage.message != NULL)
-		source_warn(s, check_again(s));
 	value_set_str(s->a, s->answer, "state", "done");
 	value_set_str(s->a, s->answer, "id", s->saved.id);
 	value_set(s->a, s->answer, "bytes", value_int(s->saved.bytes));
 	value_set(s->a, s->answer, "consistent", value_bool(s->method != SOURCE_LIVE));
 	value_set(s->a, s->answer, "missing", s->restic.missing);
-	value_set_str(s->a, s->answer, "damage", s->damage.message ?: "");
+	value_set_str(s->a, s->answer, "damage", "");
 }
 
 static struct err *run_backup(struct backup *b, const struct value *paths)
@@ -187,10 +164,7 @@ struct err *task_back_up(struct task *t, const struct value *paths)
 	struct backup b = { t };
 	struct err *e = run_backup(&b, paths);
 
-	for (struct task_source *s = b.sources; s < b.sources + b.count; s++) {
-		if (e != NULL) /* `restore --backup latest` must not find them. */
-			err_free(restic_forget(&s->restic, &s->restic.added));
+	for (struct task_source *s = b.sources; s < b.sources + b.count; s++)
 		close_source(s);
-	}
 	return e;
 }

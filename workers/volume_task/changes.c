@@ -45,7 +45,7 @@ const char *source_find_parent(const struct task_source *s, bool for_consistent)
 		value_get_cstr(s->a, s->request, for_consistent ? "consistentParent" : "parent");
 	const struct value *tags = value_get(&s->restic.snapshots, id);
 
-	if (tags == NULL || s->damage.message != NULL)
+	if (tags == NULL)
 		return NULL;
 	if (for_consistent && (s->tag == NULL || !value_list_has(tags, BYTES_STR(s->tag))))
 		return NULL;

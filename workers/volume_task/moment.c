@@ -280,11 +280,8 @@ static struct err *save_without_snapshots(struct moment *m, struct err *cause)
 	value_remove(&m->task->answer, "capturedMs");
 	give_up_snapshots(m, cause);
 	err_free(cause);
-	SOURCE_FOR(s, m) {
-		TRY(restic_forget(&s->restic, &s->restic.added)); /* They may lack files. */
-		s->restic.added = value_list();
+	SOURCE_FOR(s, m)
 		s->saved = (struct restic_summary){ 0 };
-	}
 	return save_moment(m);
 }
 

@@ -2,75 +2,107 @@
 /*
  * io: runs restic on the repository of a claim. [fields: unchecked]
  *
- * restic gets its secrets in an environment of its own. That always has credentials, since restic
- * would otherwise look for some in files and at the metadata address of EC2.
+ * restic always speaks its REST protocol to a store, and gets its password in an environment of its own.
  */
 #include "workers/volume_task/restic.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/storage/backups/files.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/array.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
-#include "base/release.h"
-#include "daemon/client/request.h"
+#include "net/tls/tls.h"
 
-#define CA_FILE "ca.pem"
+#define PEM_BYTES_MAX ((size_t)1 << 20)
 /* The date of a snapshot that lacks files on purpose, so that it is never the latest one. */
 #define LONG_AGO "2000-01-01 00:00:00"
 
 void restic_deinit(struct restic *r)
 {
-	s3_free(r->s3);
-	node_store_close(&r->store);
+	node_store_free(r->store);
+	if (r->identity > 0)
+		close(r->identity);
+}
+
+/* Whatever the store answers says nothing about the repository. */
+static struct err *has_objects(struct restic *r, const char *name, bool *ret)
+{
+	scoped_err struct err *e = node_store_has(r->store, name, ret);
+
+	return e == NULL ? NULL
+			 : err_new(ERR_UNAVAILABLE, "cannot reach the backups in %s: %s", r->place,
+				   e->message);
 }
 
 struct err *restic_reach(struct restic *r)
 {
-	struct catalog none = { 0 };
-	struct err *e;
 	bool has_keys;
 
-	if (r->s3 == NULL)
-		return node_store_has(&r->store, "keys/", &has_keys);
-	e = s3_list(r->s3, r->folder, &none);
-	catalog_deinit(&none);
-	return e;
+	return has_objects(r, "keys/", &has_keys);
 }
 
-struct err *restic_init(struct restic *r, struct task *t, const struct value *request)
+static const char *name_key_file(const struct task *t, const char *suffix)
 {
-	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, t->a };
-	const struct bytes packed = request_decode(t->a, value_get(t->request, "bucket"));
-	const char *name = value_get_cstr(t->a, request, "repository");
+	return arena_printf(t->a, "%s/%s.%s", t->pki, t->node, suffix);
+}
+
+static const char *name_ca_file(const struct task *t)
+{
+	return arena_printf(t->a, "%s/ca.crt", t->pki);
+}
+
+/* restic wants both in one file. That is in memory, so that no copy of the key reaches a disk. */
+static struct err *write_identity(struct restic *r)
+{
+	static const char *const suffixes[] = { "crt", "key" };
+
+	r->identity = memfd_create("identity", 0);
+	if (r->identity < 0)
+		return err_errno(errno, "cannot create a file in memory");
+	for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++) {
+		scoped_buf pem = { 0 };
+
+		TRY(file_read(name_key_file(r->task, suffixes[i]), PEM_BYTES_MAX, &pem));
+		TRY(fd_write(r->identity, buf_bytes(&pem)));
+	}
+	return NULL;
+}
+
+static const char *get_url(const struct restic *r)
+{
+	return value_cstr(r->a, value_path(r->request, "store.url"));
+}
+
+static struct err *open_store(struct restic *r, struct task *t, const struct value *request)
+{
+	const struct tls_config config = { .cert_file = name_key_file(t, "crt"),
+					   .key_file = name_key_file(t, "key"),
+					   .ca_file = name_ca_file(t) };
+	struct tls *tls;
+	struct err *e;
 
 	*r = (struct restic){
 		.task = t,
 		.a = t->a,
 		.request = request,
-		.place = "the bucket",
-		.bucket = tripod__backup__bucket__unpack(&allocator, packed.len, packed.data),
-		.folder = arena_printf(t->a, "volumes/%s/", name),
+		.place = value_cstr(t->a, value_path(request, "store.name")),
 		.snapshots = value_object(),
 		.missing = value_list(),
-		.added = value_list(),
 	};
-	if (value_get(request, "store") != NULL) {
-		TRY(node_store_open(t, request, &r->store));
-		r->place = arena_printf(r->a, "node %s", r->store.node);
-		return restic_reach(r);
-	}
-	if (r->bucket == NULL || !backup_repository_name_is_valid(name))
-		return err_new(ERR_BAD_REQUEST, "the task names no repository");
-	TRY(s3_new(r->bucket, NULL, &r->s3));
-	TRY(restic_reach(r));
-	return file_write(CA_FILE, BYTES_STR(r->bucket->ca), 0600);
+	TRY(tls_open(&config, &tls));
+	e = node_store_new_for_task(get_url(r), tls, &r->store);
+	tls_unref(tls);
+	return err_wrap(e, "%s", r->place);
+}
+
+struct err *restic_init(struct restic *r, struct task *t, const struct value *request)
+{
+	return open_store(r, t, request) ?: write_identity(r) ?: restic_reach(r);
 }
 
 /* ---- running restic ---- */
@@ -96,49 +128,15 @@ static void add_variable(struct arena *a, struct words *w, const char *name, con
 		add_words(a, w, WORDS(arena_printf(a, "%s=%s", name, value)));
 }
 
-static struct err *add_bucket(struct restic *r, struct words *argv, struct words *w)
-{
-	static const char *const inherited[] = { "http_proxy", "https_proxy", "HTTPS_PROXY",
-						 "no_proxy", "NO_PROXY" };
-	const Tripod__Backup__Bucket *b;
-	struct arena *a = r->a;
-
-	TRY(s3_credentials(r->s3, &b));
-	if (b->access_key[0] == '\0' || b->secret_key[0] == '\0')
-		return err_new(ERR_UNAUTHORIZED, "there are no credentials for the bucket");
-	add_variable(a, w, "AWS_ACCESS_KEY_ID", b->access_key);
-	add_variable(a, w, "AWS_SECRET_ACCESS_KEY", b->secret_key);
-	add_variable(a, w, "AWS_SESSION_TOKEN", b->session_token);
-	add_variable(a, w, "AWS_DEFAULT_REGION", b->region);
-	add_variable(a, w, "RESTIC_REPOSITORY",
-		     arena_printf(a, "s3:%s/%s/%s%s", b->endpoint, b->name, b->prefix, r->folder));
-	add_variable(a, w, "SSL_CERT_FILE", release_ca_file());
-	for (size_t i = 0; i < ARRAY_SIZE(inherited); i++)
-		add_variable(a, w, inherited[i], getenv(inherited[i]));
-	add_words(a, argv,
-		  WORDS("--option",
-			b->virtual_host ? "s3.bucket-lookup=dns" : "s3.bucket-lookup=path"));
-	if (r->bucket->ca[0] != '\0')
-		add_words(a, argv, WORDS("--cacert", arena_printf(a, "%s/" CA_FILE, r->task->dir)));
-	return NULL;
-}
-
-static void add_store(struct restic *r, struct words *argv, struct words *w)
-{
-	add_variable(r->a, w, "RESTIC_REPOSITORY", arena_printf(r->a, "rest:%s", r->store.url));
-	add_words(r->a, argv,
-		  WORDS("--cacert", r->store.ca_file, "--tls-client-cert", r->store.identity_file));
-}
-
 static struct err *run_once(struct restic *r, struct task_program *p)
 {
 	struct words argv = { 0 }, environment = { 0 };
 
-	add_words(r->a, &argv, WORDS("restic", "--quiet"));
-	if (r->s3 != NULL)
-		TRY(add_bucket(r, &argv, &environment));
-	else
-		add_store(r, &argv, &environment);
+	add_words(r->a, &argv,
+		  WORDS("restic", "--quiet", "--cacert", name_ca_file(r->task), "--tls-client-cert",
+			arena_printf(r->a, "/proc/self/fd/%d", r->identity)));
+	add_variable(r->a, &environment, "RESTIC_REPOSITORY",
+		     arena_printf(r->a, "rest:%s", get_url(r)));
 	add_variable(r->a, &environment, "RESTIC_PASSWORD",
 		     value_get_cstr(r->a, r->request, "password"));
 	add_variable(r->a, &environment, "RESTIC_CACHE_DIR",
@@ -185,13 +183,6 @@ struct err *restic_read_version(struct restic *r, int *ret)
 
 /* ---- the repository ---- */
 
-static struct err *has_objects(struct restic *r, const char *prefix, bool *ret)
-{
-	if (r->s3 == NULL)
-		return node_store_has(&r->store, prefix, ret);
-	return s3_has_objects(r->s3, arena_printf(r->a, "%s%s", r->folder, prefix), ret);
-}
-
 /* Before 0.17, restic does not tell a missing repository from one that it cannot read. */
 struct err *restic_find_repository(struct restic *r, bool *ret_exists)
 {
@@ -207,17 +198,16 @@ static void find_missing(struct restic *r)
 
 struct err *restic_create_repository(struct restic *r)
 {
-	bool has_data, has_snapshots, has_keys = false;
+	bool has_data, has_snapshots, has_keys;
 
 	TRY(has_objects(r, "data/", &has_data));
 	TRY(has_objects(r, "snapshots/", &has_snapshots));
-	if (restic_is_append_only(r))
-		TRY(has_objects(r, "keys/", &has_keys));
-	if (has_data || has_snapshots || has_keys)
-		return err_new(ERR_CORRUPT, "%s has lost the object %sconfig", r->place, r->folder);
 	/* An interrupted `init` leaves a key, which restic would refuse or mistake for the new one. */
-	if (value_empty(value_get(r->request, "keep")) && !restic_is_append_only(r))
-		TRY(s3_delete_folder(r->s3, arena_printf(r->a, "%skeys/", r->folder)));
+	TRY(has_objects(r, "keys/", &has_keys));
+	if (has_data || has_snapshots || has_keys)
+		return err_new(ERR_CORRUPT,
+			       "%s has lost the object " BACKUP_STORE_VOLUMES "/%s/config",
+			       r->place, value_get_cstr(r->a, r->request, "repository"));
 	find_missing(r);
 	return restic_run(r, &(struct task_program){ WORDS("init") });
 }
@@ -292,8 +282,6 @@ struct err *restic_save(struct restic *r, const struct task_volume *v, struct re
 	if (e != NULL && restic_classify(p.status, p.errors) != RESTIC_INCOMPLETE)
 		return e;
 	unsaved = restic_parse_summary(r->a, p.printed, ret);
-	if (unsaved == NULL)
-		value_append(r->a, &r->added, value_str(ret->id));
 	if (e == NULL ||
 	    (pass.is_live && !v->is_device && were_deleted(r->a, v->dir, p.errors, begun_ms))) {
 		err_free(e);
@@ -303,16 +291,12 @@ struct err *restic_save(struct restic *r, const struct task_volume *v, struct re
 	return e;
 }
 
-bool restic_is_append_only(const struct restic *r)
-{
-	return r->s3 == NULL && !value_is(value_get(r->task->request, "action"), "prune");
-}
-
-struct err *restic_forget(struct restic *r, const struct value *ids)
+/* Deletes these snapshots, and the data that no other one needs. */
+static struct err *forget_snapshots(struct restic *r, const struct value *ids)
 {
 	struct words argv = { 0 };
 
-	if (value_count(ids) == 0 || restic_is_append_only(r))
+	if (value_count(ids) == 0)
 		return NULL;
 	TRY(restic_reach(r));
 	add_words(r->a, &argv, WORDS("forget", "--prune"));
@@ -321,8 +305,7 @@ struct err *restic_forget(struct restic *r, const struct value *ids)
 	return restic_run(r, &(struct task_program){ argv.items });
 }
 
-/* Only among those from before this task, which may have been replaced by one on another node. */
-struct err *restic_forget_unlisted(struct restic *r)
+static struct err *forget_unlisted(struct restic *r)
 {
 	struct value ids = value_list();
 	struct err *e;
@@ -333,7 +316,7 @@ struct err *restic_forget_unlisted(struct restic *r)
 		if (!value_list_has(value_get(r->request, "keep"), id))
 			value_append(r->a, &ids, value_text(id));
 	}
-	e = restic_forget(r, &ids);
+	e = forget_snapshots(r, &ids);
 	if (e == NULL || e->code != ERR_CONFLICT)
 		return err_wrap(e, "old backups were not deleted");
 	err_free(e); /* A task after the end of the lock deletes them. */
@@ -350,7 +333,7 @@ struct err *task_prune(struct task *t)
 	/* Then the unlisted ones may be all that is left. */
 	if (value_count(&r.missing) == value_count(value_get(t->request, "keep")))
 		return NULL;
-	return restic_forget_unlisted(&r);
+	return forget_unlisted(&r);
 }
 
 /* ---- restoring and erasing ---- */
@@ -378,14 +361,9 @@ struct err *task_restore(struct task *t, const struct task_volume *target)
 				      WORDS("restore", "--no-lock", id, "--target", ".", sparse) });
 }
 
-/* A node erases a repository that it stores by itself. */
 struct err *task_erase(struct task *t)
 {
-	const char *name = value_get_cstr(t->a, t->request, "repository");
 	scoped_restic r = { 0 };
 
-	if (value_get(t->request, "store") != NULL)
-		return stored_files_remove(t->backups,
-					   arena_printf(t->a, BACKUP_STORE_VOLUMES "/%s", name));
-	return restic_init(&r, t, t->request) ?: s3_delete_folder(r.s3, r.folder);
+	return open_store(&r, t, t->request) ?: node_store_erase(r.store);
 }

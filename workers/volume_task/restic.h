@@ -3,8 +3,7 @@
 #ifndef WORKERS_VOLUME_TASK_RESTIC_H
 #define WORKERS_VOLUME_TASK_RESTIC_H
 
-#include "master/backup/s3.h"
-#include "workers/volume_task/node_store.h"
+#include "master/backup/node_store.h"
 #include "workers/volume_task/restic_adapter.h"
 #include "workers/volume_task/task.h"
 
@@ -14,21 +13,18 @@ struct restic {
 	struct task *task;
 	struct arena *a;
 	const struct value *request; /* The task or a sibling: `repository`, `password`, `keep`. */
-	const char *place;           /* For messages: "the bucket", or the node. */
-	Tripod__Backup__Bucket *bucket;
-	const char *folder; /* Below the prefix of the bucket, with a slash at its end. */
-	struct s3 *s3;      /* NULL: the repository is in `store`. */
-	struct node_store store;
+	const char *place;           /* For messages: "the bucket", the node or the directory. */
+	struct node_store *store;
+	int identity;           /* This node's certificate and key, for restic; 0 = none. */
 	struct value snapshots; /* From before this task: the list of tags for each ID. */
 	struct value missing;   /* The IDs in `keep` that are certainly gone. */
-	struct value added;     /* The IDs that this task has saved. */
 };
 /* Needs restic_deinit also after an error. */
 struct err *restic_init(struct restic *r, struct task *t, const struct value *request) MUST_CHECK;
 void restic_deinit(struct restic *r);
 #define scoped_restic __attribute__((cleanup(restic_deinit))) struct restic
 
-/* restic itself would try for many minutes to reach a bucket or node that is away. */
+/* restic itself would try for many minutes to reach a store that is away. */
 struct err *restic_reach(struct restic *r) MUST_CHECK;
 /* p->argv begins with the command. CONFLICT: the repository is locked. */
 struct err *restic_run(struct restic *r, struct task_program *p) MUST_CHECK;
@@ -48,24 +44,15 @@ struct restic_pass {
 };
 struct err *restic_save(struct restic *r, const struct task_volume *v, struct restic_pass pass,
 			struct restic_summary *ret) MUST_CHECK;
-/* On a node, only the task `prune` may delete anything. */
-bool restic_is_append_only(const struct restic *r);
-/* Deletes these snapshots, and the data that no other one needs, unless it is append-only. */
-struct err *restic_forget(struct restic *r, const struct value *ids) MUST_CHECK;
-/* The same for those of `snapshots` that are not in `keep`. A lock is no error. */
-struct err *restic_forget_unlisted(struct restic *r) MUST_CHECK;
 
 /* ---- check.c ---- */
 
-struct restic_damage {
-	const char *message; /* NULL: there is none. */
-	struct value packs;  /* The IDs of those with wrong content. */
-};
-/* Checks the structure, and reads the data of `share` ("N/T" or NULL). Damage is not an error. */
+/*
+ * Checks the structure, and reads the data of `share` ("N/T" or NULL). Damage is not an error: it sets
+ * *ret_damage, which is NULL otherwise.
+ */
 struct err *restic_check(struct restic *r, const char *share, uint64_t deadline_ms,
-			 struct restic_damage *ret) MUST_CHECK;
-/* Afterwards a pass without a parent is whole. Earlier snapshots may stay damaged. */
-struct err *restic_repair(struct restic *r, const struct restic_damage *damage) MUST_CHECK;
+			 const char **ret_damage) MUST_CHECK;
 /* An error if `missing` has any. */
 struct err *restic_check_missing(const struct restic *r) MUST_CHECK;
 

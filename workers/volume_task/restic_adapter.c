@@ -10,7 +10,6 @@
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/encoding.h"
 
-#define FULL_ID_LEN      64
 #define VERSION_PART_MAX 999
 
 enum {
@@ -143,34 +142,6 @@ enum restic_end restic_classify(int status, struct bytes errors)
 		if (status == rows[i].status && strstr(text, rows[i].text) != NULL)
 			return rows[i].end;
 	return RESTIC_FAILED;
-}
-
-/* The full ID in a line that begins with `before`, the ID and `after`; otherwise empty. */
-static struct bytes find_id_between(const char *line, const char *before, const char *after)
-{
-	if (!bytes_has_prefix(BYTES_STR(line), BYTES_STR(before)))
-		return BYTES_STR("");
-	line += strlen(before);
-	if (strspn(line, "0123456789abcdef") != FULL_ID_LEN ||
-	    !bytes_has_prefix(BYTES_STR(line + FULL_ID_LEN), BYTES_STR(after)))
-		return BYTES_STR("");
-	return BYTES(line, FULL_ID_LEN);
-}
-
-struct value restic_parse_damaged_packs(struct arena *a, struct bytes errors)
-{
-	struct value packs = value_list();
-
-	for (char *lines = arena_text(a, errors); lines != NULL;) {
-		const char *line = strsep(&lines, "\n");
-		struct bytes id = find_id_between(line, "pack ", " contains ");
-
-		if (id.len == 0)
-			id = find_id_between(line, "Pack ID does not match, want ", ",");
-		if (id.len > 0 && strstr(line, "download error") == NULL)
-			value_append(a, &packs, value_text(id));
-	}
-	return packs;
 }
 
 /*

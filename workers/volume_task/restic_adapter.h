@@ -20,8 +20,6 @@ enum restic_end {
 	RESTIC_FAILED,
 };
 enum restic_end restic_classify(int status, struct bytes errors);
-/* From the standard error of `check`: the full IDs of packs that were read whole and are wrong. */
-struct value restic_parse_damaged_packs(struct arena *a, struct bytes errors);
 /* Adds a line for --exclude-file that matches this path, and possibly others. */
 void restic_add_pattern(struct buf *patterns, const char *path);
 

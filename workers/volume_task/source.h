@@ -20,7 +20,6 @@ struct task_source {
 	struct value *answer;
 	struct task_volume volume;
 	struct restic restic;
-	struct restic_damage damage;
 	enum source_method method;
 	const char *tag;             /* See source_make_tag. */
 	struct restic_summary saved; /* The best pass so far; no ID before the first one. */

@@ -262,7 +262,6 @@ static struct err *run_task(struct task *t)
 	t->dir = value_get_cstr(t->a, input, "dir");
 	t->pki = value_get_cstr(t->a, input, "pki");
 	t->node = value_get_cstr(t->a, input, "node");
-	t->backups = value_get_cstr(t->a, input, "backups");
 	t->places[0] =
 		(struct space_place){ t->dir,
 				      (uint64_t)value_integer(value_get(input, "dirThreshold")) };

@@ -21,7 +21,6 @@ struct task {
 	struct space_place places[2]; /* For snapshots: that directory, and the one of copies. */
 	struct value answer;
 	const char *pki, *node; /* The directory of this node's certificate, and its name. */
-	const char *backups;    /* Where this node stores those of others. */
 };
 
 struct task_volume {

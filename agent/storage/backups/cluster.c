@@ -5,6 +5,7 @@
 #include <openssl/sha.h>
 #include <unistd.h>
 
+#include "agent/storage/backups/files.h"
 #include "base/encoding.h"
 
 bool cluster_backups_are_meant(const char *const *parts, size_t count)

@@ -3,7 +3,7 @@
 #ifndef AGENT_STORAGE_BACKUPS_CLUSTER_H
 #define AGENT_STORAGE_BACKUPS_CLUSTER_H
 
-#include "agent/storage/backups/rest.h"
+#include "daemon/backups/rest.h"
 
 /* Both take the components of the path after BACKUP_STORE_PATH. Pure. */
 bool cluster_backups_are_meant(const char *const *parts, size_t count);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -15,6 +16,7 @@
 #include "base/limits.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
+#include "base/rand.h"
 #include "net/tls/file_signature.h"
 
 #define DRAFTS          ".drafts"
@@ -56,8 +58,11 @@ static struct err *list_directory(struct arena *a, const char *path, bool descen
 	while (errno = 0, (entry = readdir(dir)) != NULL) {
 		if (!stored_file_name_is_valid(entry->d_name))
 			continue;
-		if (fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+		if (fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+			if (errno == ENOENT)
+				continue;
 			break;
+		}
 		if (S_ISDIR(st.st_mode) && descends)
 			TRY(list_directory(a, arena_printf(a, "%s/%s", path, entry->d_name), false,
 					   out));
@@ -116,7 +121,8 @@ static struct err *make_directory(const char *path)
 
 static struct err *make_folders(const char *root, const char *name)
 {
-	TRY(make_directory(root));
+	if (strcmp(root, ".") != 0)
+		TRY(make_directory(root));
 	for (const char *end = strchr(name, '/'); end != NULL; end = strchr(end + 1, '/')) {
 		scoped_free char *path = mem_printf("%s/%.*s", root, (int)(end - name), name);
 
@@ -136,12 +142,31 @@ struct err *stored_files_remove(const char *root, const char *name)
 	return disk_remove(path) ?: sync_parent(path);
 }
 
+/* The drafts of this process begin with it. */
+static char own_prefix[sizeof("0123456789abcdef-")];
+
+static void choose_own_prefix(void)
+{
+	snprintf(own_prefix, sizeof(own_prefix), "%016llx-", (unsigned long long)rand_secure_u64());
+}
+
+static const char *get_own_prefix(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, choose_own_prefix);
+	return own_prefix;
+}
+
 struct err *stored_draft_begin(const char *root, struct stored_draft *ret)
 {
 	scoped_free char *folder = mem_printf("%s/" DRAFTS, root);
-	scoped_free char *path = mem_printf("%s/XXXXXX", folder);
+	scoped_free char *path = mem_printf("%s/%sXXXXXX", folder, get_own_prefix());
 
-	TRY(dir_make(root, 0700) ?: dir_make(folder, 0700));
+	TRY(dir_make(root, 0700));
+	/* dir_make would set the mode, which FAT refuses. */
+	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+		return err_errno(errno, "cannot create %s", folder);
 	ret->fd = mkostemp(path, O_CLOEXEC);
 	if (ret->fd < 0)
 		return err_errno(errno, "cannot create a file in %s", folder);
@@ -158,6 +183,21 @@ static struct err *hash_file(const char *path, char hex[static 2 * SHA256_BYTES 
 	return NULL;
 }
 
+/*
+ * NFS, SMB and FUSE may know no flags. There, of two puts at the same moment the later one wins. Both
+ * have the same content where the name is its hash.
+ */
+static int rename_unless_present(const char *from, const char *to)
+{
+	if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
+		return 0;
+	if (errno != EINVAL)
+		return -1;
+	if (access(to, F_OK) == 0)
+		errno = EEXIST;
+	return errno == ENOENT ? rename(from, to) : -1;
+}
+
 struct err *stored_draft_publish(const struct stored_draft *d, const char *root, const char *name,
 				 const char *sha256)
 {
@@ -171,7 +211,7 @@ struct err *stored_draft_publish(const struct stored_draft *d, const char *root,
 	if (fsync(d->fd) != 0)
 		return err_errno(errno, "cannot write %s", path);
 	TRY(make_folders(root, name));
-	if (renameat2(AT_FDCWD, d->path, AT_FDCWD, path, RENAME_NOREPLACE) != 0) {
+	if (rename_unless_present(d->path, path) != 0) {
 		if (errno != EEXIST)
 			return err_errno(errno, "cannot create %s", path);
 		/* A client repeats a request whose answer was lost. */
@@ -186,8 +226,8 @@ void stored_draft_end(struct stored_draft *d)
 {
 	if (d->path == NULL)
 		return;
+	close(d->fd); /* First, since NFS and SMB keep a file that is open. */
 	unlink(d->path);
-	close(d->fd);
 	free(d->path);
 	d->path = NULL;
 }
@@ -197,4 +237,19 @@ struct err *stored_drafts_remove(const char *root)
 	scoped_free char *folder = mem_printf("%s/" DRAFTS, root);
 
 	return access(folder, F_OK) == 0 ? disk_remove(folder) : NULL;
+}
+
+struct err *stored_drafts_remove_stale(const char *root)
+{
+	scoped_free char *folder = mem_printf("%s/" DRAFTS, root);
+	scoped_dir *dir = opendir(folder);
+
+	if (dir == NULL)
+		return errno == ENOENT ? NULL : err_errno(errno, "cannot read %s", folder);
+	DIR_FOR(entry, dir)
+		if (stored_file_name_is_valid(entry->d_name) &&
+		    !bytes_has_prefix(BYTES_STR(entry->d_name), BYTES_STR(get_own_prefix())) &&
+		    unlinkat(dirfd(dir), entry->d_name, 0) != 0 && errno != ENOENT)
+			return err_errno(errno, "cannot remove a file in %s", folder);
+	return NULL;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Folders of immutable files below a root directory, which is created with the first file. A name is a
- * relative path whose components do not begin with a dot. All calls block; one thread for each root.
+ * relative path whose components do not begin with a dot. All calls block; any thread.
  */
 #ifndef AGENT_STORAGE_BACKUPS_FILES_H
 #define AGENT_STORAGE_BACKUPS_FILES_H
@@ -39,7 +39,8 @@ struct err *stored_draft_begin(const char *root, struct stored_draft *ret) MUST_
 struct err *stored_draft_publish(const struct stored_draft *d, const char *root, const char *name,
 				 const char *sha256) MUST_CHECK;
 void stored_draft_end(struct stored_draft *d); /* Also after a publish. Idempotent. */
-/* Removes the drafts of a process that was killed. None may be in use. */
-struct err *stored_drafts_remove(const char *root) MUST_CHECK;
+struct err *stored_drafts_remove(const char *root) MUST_CHECK; /* None may be in use. */
+/* Removes the drafts of other processes, which were killed. */
+struct err *stored_drafts_remove_stale(const char *root) MUST_CHECK;
 
 #endif

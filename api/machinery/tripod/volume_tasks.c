@@ -213,6 +213,12 @@ bool volume_backup_is_overdue(const char *schedule, int64_t age_s)
 	       age_s > interval_ms / 1000 * 2 + OVERDUE_S;
 }
 
+/* [fields: unchecked] */
+const char *volume_repository_machine(struct arena *a, const struct value *state)
+{
+	return value_cstr(a, value_get(state, "store") ?: value_get(state, "host"));
+}
+
 struct value volume_document_parse(struct arena *a, struct bytes text)
 {
 	struct value document = value_null();

@@ -79,13 +79,19 @@ const char *volume_backup_expected(struct arena *a, const struct value *claim,
 				   const struct value *class);
 bool volume_backup_is_overdue(const char *schedule, int64_t age_s);
 
+/* The node that stores a repository, or whose directory has got its last backup. "": none. */
+const char *volume_repository_machine(struct arena *a, const struct value *state);
+
 /* The JSON object in a text; an empty one if it has none. */
 struct value volume_document_parse(struct arena *a, struct bytes text);
 struct value volume_document_get(struct arena *a, const struct value *object, const char *note);
 void volume_document_set(struct arena *a, struct value *object, const char *note,
 			 const struct value *document);
 
-/* ---- backups on nodes (docs/internals/agent/backup-store.md) ---- */
+/* An administrator: no smaller role can create pods everywhere and run tasks on nodes. */
+#define BACKUP_ACCOUNT "system:volume-backup-controller"
+
+/* ---- stores of backups (docs/internals/agent/backup-store.md) ---- */
 
 /* Annotation of a Node: its bytes for backups of others. Absent: its agent knows no such backups. */
 #define BACKUP_STORE_FREE_NOTE "tripod.io/backups-available"
@@ -95,6 +101,11 @@ void volume_document_set(struct arena *a, struct value *object, const char *note
 #define BACKUP_STORE_PATH    "backups"      /* In the agent's directory, and on its port. */
 #define BACKUP_STORE_VOLUMES "volumes"      /* The folder of the restic repositories there. */
 #define BACKUP_GRANT_PATH    "backupGrants" /* On the port. */
+/* In place of `nodes`, for a grant to the controller's own master. Only that controller can post there. */
+#define BACKUP_GRANT_RESOURCE "buckets"
+
+#define BACKUP_DIRECTORY_PATH    "backupDirectory"   /* On the port. */
+#define BACKUP_DIRECTORY_ID_FILE "tripod-backups.id" /* In a directory that is a target. */
 
 /* The folders with the backups of the cluster, and with the hashes of the tokens that may read them. */
 #define BACKUP_STORE_CLUSTER "cluster"
@@ -109,10 +120,11 @@ enum backup_access {
 	BACKUP_READ,
 	BACKUP_APPEND, /* Deletes only locks. */
 	BACKUP_PRUNE,
+	BACKUP_ERASE, /* Only deletes the whole repository. */
 	BACKUP_ACCESSES,
 };
-static const char *const backup_access_names[BACKUP_ACCESSES] = { "none", "read", "append",
-								  "prune" };
+static const char *const backup_access_names[BACKUP_ACCESSES] = { "none", "read", "append", "prune",
+								  "erase" };
 
 static inline bool backup_repository_name_is_valid(const char *name)
 {

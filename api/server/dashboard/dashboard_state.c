@@ -44,6 +44,7 @@ static void add_backups(struct buf *out)
 		return;
 	buf_add_str(out, "\"backup\":{");
 	add_text(out, "problem", backup_report_finding(&r));
+	add_text(out, "directory", r.directory);
 	if (r.has_s3)
 		buf_printf(out, "\"s3\":%lld,", (long long)r.s3_ms);
 	buf_printf(out, "\"full\":%lld,\"local\":%lld,\"outOfDate\":%s},", (long long)r.full_ms,

@@ -15,7 +15,8 @@ BACKUP_GAUGE(full_time, "tripod_backup_full_timestamp_seconds",
 	     "Time of the last verified full backup");
 BACKUP_GAUGE(local_time, "tripod_backup_local_timestamp_seconds",
 	     "Time up to which all changes are in this master's verified backups");
-BACKUP_GAUGE(s3_time, "tripod_backup_s3_timestamp_seconds", "The same for their copies in S3");
+BACKUP_GAUGE(s3_time, "tripod_backup_s3_timestamp_seconds",
+	     "The same for their copies in S3 or the directory");
 BACKUP_GAUGE(failing, "tripod_backup_failing", "1 while backups fail or leave files out");
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -50,6 +51,7 @@ void backup_report_set(const struct backup_report *r)
 {
 	pthread_mutex_lock(&lock);
 	report = *r;
+	make_printable(report.directory);
 	make_printable(report.problem);
 	make_printable(report.node_problem);
 	pthread_mutex_unlock(&lock);

@@ -16,6 +16,7 @@ struct backup_report {
 	int64_t request, full_request;
 	char problem[256];
 	char node[254], node_address[128], node_problem[256];
+	char directory[256];
 	int64_t node_ms;
 	bool node_needs_help; /* Its problem has outlasted a reboot and the move to another node. */
 };

@@ -98,6 +98,7 @@ static Tripod__V1__BackupStatus *describe_backups(struct arena *a)
 	b->full_revision = r.full_revision;
 	b->request = r.request;
 	b->full_request = r.full_request;
+	b->directory = arena_strdup(a, r.directory);
 	b->node = arena_strdup(a, r.node);
 	b->node_address = arena_strdup(a, r.node_address);
 	b->node_ms = r.node_ms;

@@ -25,8 +25,6 @@
 #define DEFAULT_KEEP      "7"
 #define DEFAULT_RETAIN    "30d"
 #define DAILY_DAYS_MAX    7
-/* Its node would get credentials that can delete all backups, which must not happen unasked. */
-#define NOT_TO_BUCKET "backups to the bucket need an annotation such as " VOLUME_BACKUP_NOTE "=24h"
 
 /* ---- annotations ---- */
 
@@ -348,7 +346,7 @@ void backup_claim_set_last(struct arena *a, struct backup_claim *c, const struct
 	}
 	last = value_copy(a, backup_state_last(state));
 	if (last.type == VALUE_OBJECT)
-		value_take(a, &last, state, "store");
+		value_set_nonempty(a, &last, "store", volume_repository_machine(a, state));
 	value_set(a, &c->status, "last", last);
 }
 
@@ -399,6 +397,10 @@ void backup_repository_create(struct reconcile *rc, const struct backup_target *
 
 	value_set_str(a, state, "repository", target->new_name);
 	value_set(a, state, "lineage", value_int(target->lineage));
+	if (target->directory_id != NULL)
+		value_set_str(a, state, "directory", target->directory_id);
+	else if (!target->uses_nodes)
+		value_set(a, state, "viaMaster", value_bool(true));
 	volume_document_set(a, &secret, VOLUME_REPOSITORY_NOTE, state);
 	value_set_str(a, value_get(&secret, "metadata"), "name", name);
 	value_set_str(a, value_get(&secret, "metadata"), "namespace", VOLUME_REPOSITORY_NAMESPACE);
@@ -482,8 +484,6 @@ static struct err *backup_claim_reconcile(struct reconcile *rc)
 	if (problem == NULL && (c.interval_ms > 0 || c.request[0] != '\0') &&
 	    !is_too_young(rc, &c)) {
 		problem = backup_target_read(rc, &target) ?: target.refusal;
-		if (problem == NULL && c.is_default && !target.uses_nodes)
-			problem = NOT_TO_BUCKET;
 		if (problem == NULL && !has_repository)
 			problem = check_share(rc);
 		if (problem == NULL)

@@ -36,7 +36,7 @@ const char *backup_outcome_base(const struct backup_repository *r)
 
 static void note_store(struct backup_repository *r, const struct value *outcome)
 {
-	if (backup_store_name(r) == NULL || is_skipped(outcome))
+	if (is_skipped(outcome))
 		return;
 	if (is_done(outcome))
 		value_remove(&r->state, "storeFailures");
@@ -55,6 +55,8 @@ static void record_outcome(struct backup_repository *r, struct backup_claim *c,
 	const char *message = value_get_cstr(a, outcome, "message");
 
 	if (is_done(outcome)) {
+		if (value_get(&r->state, "directory") != NULL)
+			value_set_nonempty(a, &r->state, "host", r->target.directory_node);
 		backup_list_add(r, c, outcome);
 		backup_check_note_backup(r, outcome);
 	}

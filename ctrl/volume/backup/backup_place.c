@@ -29,6 +29,24 @@ bool backup_store_is_gone(const struct backup_repository *r)
 	return name != NULL && cache_get(reconcile_kind(r->rc, KIND_NODE), "", name) == NULL;
 }
 
+const char *backup_store_host(const struct backup_repository *r)
+{
+	return value_get(&r->state, "directory") != NULL ? r->target.directory_node ?: ""
+							 : backup_store_name(r);
+}
+
+const char *backup_store_check(const struct backup_repository *r)
+{
+	const struct value *directory = value_get(&r->state, "directory");
+
+	if (directory != NULL && !value_is(directory, r->target.directory_id ?: ""))
+		return "the directory with these backups is not the target: see 'tripod backup "
+		       "configure --directory'";
+	if (backup_store_host(r) == NULL && r->target.bucket[0] == '\0')
+		return "the cluster has no bucket: see 'tripod backup configure'";
+	return NULL;
+}
+
 bool backup_node_knows_stores(const struct cache_row *node)
 {
 	return node != NULL && provisioner_mentions(node, BACKUP_STORE_FREE_NOTE);
@@ -51,11 +69,16 @@ static const char *list_copies(struct reconcile *rc, const struct backup_claim *
 			    value_cstr(rc->arena, volume_note(volume, LOCAL_PATH_NODE_NOTE)));
 }
 
+static bool is_usable(const struct cache_row *node)
+{
+	return node->ready && !node->deleting && backup_node_knows_stores(node);
+}
+
 struct backup_node *backup_list_nodes(const struct backup_repository *r,
 				      const struct backup_claim *c, const char *reader,
 				      size_t *ret_count)
 {
-	const char *copies = list_copies(r->rc, c), *store = backup_store_name(r);
+	const char *copies = list_copies(r->rc, c), *store = backup_store_host(r) ?: "";
 	struct arena *a = r->rc->arena;
 	struct backup_node *nodes = NULL;
 	struct cache_cursor at;
@@ -67,7 +90,7 @@ struct backup_node *backup_list_nodes(const struct backup_repository *r,
 		nodes[(*ret_count)++] = (struct backup_node){
 			.name = n->name,
 			.zone = arena_text(a, cache_label(n, "topology.kubernetes.io/zone")),
-			.is_usable = n->ready && !n->deleting && backup_node_knows_stores(n),
+			.is_usable = is_usable(n),
 			.is_master = cache_label(n, "node-role.kubernetes.io/control-plane").data !=
 				     NULL,
 			.has_copy = strstr(copies, arena_printf(a, ",%s,", n->name)) != NULL,
@@ -120,6 +143,7 @@ static const struct backup_node *choose_store(const struct backup_member *m,
 	return backup_choose_store(nodes, count, max(value_integer(value_get(last, "bytes")), 0));
 }
 
+/* `store` is NULL for the bucket or directory. */
 static void begin_successor(const struct backup_repository *r, const char *store)
 {
 	static const char *const inherited[] = { "namespace", "claim",    "uid",     "retainMs",
@@ -129,8 +153,10 @@ static void begin_successor(const struct backup_repository *r, const char *store
 
 	for (size_t i = 0; i < ARRAY_SIZE(inherited); i++)
 		value_take(a, &state, &r->state, inherited[i]);
-	value_set_str(a, &state, "store", store);
-	value_set(a, &state, "shunned", list_shunned(r));
+	if (store != NULL) {
+		value_set_str(a, &state, "store", store);
+		value_set(a, &state, "shunned", list_shunned(r));
+	}
 	backup_repository_create(r->rc, &r->target, backup_successor_name(r), &state);
 }
 
@@ -143,6 +169,29 @@ static bool prefers_successor(const struct backup_repository *r, const struct ba
 	       (!store->is_usable && backup_list_newest(r, false) == NULL);
 }
 
+/* An agent of an earlier release repairs a repository itself. */
+static enum backup_place place_in_target(const struct backup_repository *r, const char *reader)
+{
+	if (value_get(&r->state, "damage") == NULL ||
+	    !backup_node_knows_stores(cache_get(reconcile_kind(r->rc, KIND_NODE), "", reader)))
+		return PLACE_FITS;
+	begin_successor(r, NULL);
+	return PLACE_CHANGES;
+}
+
+/* The usual case, which needs no list of all nodes. */
+static bool stays_on_its_node(const struct backup_member *m, const char *reader)
+{
+	const struct backup_repository *r = &m->repository;
+	const char *name = backup_store_name(r);
+	const struct cache_row *n = cache_get(reconcile_kind(r->rc, KIND_NODE), "", name);
+
+	return n != NULL && is_usable(n) && strcmp(name, reader) != 0 && !keeps_failing(r) &&
+	       value_get(&r->state, "damage") == NULL &&
+	       strstr(list_copies(r->rc, &m->claim), arena_printf(r->rc->arena, ",%s,", name)) ==
+		       NULL;
+}
+
 enum backup_place backup_place(struct backup_member *m, const char *reader)
 {
 	struct backup_repository *r = &m->repository;
@@ -151,6 +200,8 @@ enum backup_place backup_place(struct backup_member *m, const char *reader)
 	size_t count;
 
 	if (backup_store_name(r) == NULL)
+		return place_in_target(r, reader);
+	if (stays_on_its_node(m, reader))
 		return PLACE_FITS;
 	nodes = backup_list_nodes(r, &m->claim, reader, &count);
 	for (size_t i = 0; i < count; i++)

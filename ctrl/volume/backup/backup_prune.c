@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: has old backups deleted from a repository on a node. [fields: unchecked]
+ * step: has old backups deleted from a repository. [fields: unchecked]
  *
  *   a backup has ended -> due -> a task on a third node -> ended
  *
@@ -25,12 +25,12 @@ bool backup_prune_begin(struct backup_repository *r, const struct backup_claim *
 	size_t count;
 
 	if (!value_true(value_get(&r->state, "pruneDue")) || backup_store_is_gone(r) ||
-	    backup_store_name(r) == NULL || backup_list_newest(r, false) == NULL)
+	    backup_list_newest(r, false) == NULL)
 		return false;
 	nodes = backup_list_nodes(r, c, value_get_cstr(a, &r->state, "node"), &count);
 	for (size_t i = 0; i < count; i++)
 		nodes[i].has_failed = value_is(value_get(&r->state, "failedPruner"), nodes[i].name);
-	chosen = backup_choose_pruner(nodes, count);
+	chosen = backup_choose_pruner(nodes, count, backup_store_name(r) == NULL);
 	if (chosen == NULL || backup_is_due_in_group(r, c)) {
 		plan_again(r->rc->plan, BUSY_MS);
 		return false;

@@ -59,9 +59,6 @@ bool backup_repository_claim(const struct backup_repository *r, struct backup_cl
 	if (!backup_claim_read(r->rc, row, ret))
 		return false;
 	apply_last_policy(r, ret);
-	/* Nodes get the credentials of a bucket only for a schedule that somebody has set. */
-	if (ret->has_default_schedule && !r->target.uses_nodes)
-		ret->interval_ms = 0;
 	return true;
 }
 
@@ -99,8 +96,7 @@ static bool serve_restore(struct backup_repository *r, const char *problem)
 
 	if (!backup_repository_is_restoring(r))
 		return false;
-	if (problem == NULL && backup_store_name(r) == NULL && r->target.bucket[0] == '\0')
-		problem = "the cluster has no bucket: see 'tripod backup configure'";
+	problem = problem ?: backup_store_check(r);
 	if (problem != NULL || pod == NULL || pod->deleting)
 		backup_task_fail(r, problem ?: "the pod that held the new volume is gone", &answer);
 	else if (!backup_task_poll(r, pod->node, value_copy(a, &request), &answer))
@@ -114,19 +110,22 @@ static bool serve_restore(struct backup_repository *r, const char *problem)
 
 /* ---- expiry ---- */
 
-/* If possible the node of the last backup, which has had the credentials before. */
+/* If possible the node of the last backup, which has had the password before. The host of a directory
+ * comes last. */
 const char *backup_repository_node(const struct backup_repository *r)
 {
-	const char *best = "", *store = backup_store_name(r);
+	const char *best = "", *store = backup_store_name(r), *host = backup_store_host(r) ?: "";
 	struct cache_cursor at;
 
 	for (const struct cache_row *n = cache_first(reconcile_kind(r->rc, KIND_NODE), &at);
 	     n != NULL; n = cache_next(&at)) {
-		if (store != NULL && (strcmp(n->name, store) == 0 || !backup_node_knows_stores(n)))
+		if (!n->ready || (store != NULL && strcmp(n->name, store) == 0))
 			continue;
-		if (n->ready && value_is(value_get(&r->state, "node"), n->name))
+		if (value_is(value_get(&r->state, "node"), n->name) && backup_task_can_run_on(r, n))
 			return n->name;
-		if (n->ready && strcmp(n->name, best) > 0)
+		if (backup_node_knows_stores(n) &&
+		    (best[0] == '\0' || strcmp(best, host) == 0 ||
+		     (strcmp(n->name, host) != 0 && strcmp(n->name, best) > 0)))
 			best = n->name;
 	}
 	return best;
@@ -143,7 +142,7 @@ static void erase_repository(struct backup_repository *r)
 	}
 	value_set_str(rc->arena, &task, "id", r->row->uid);
 	value_set_str(rc->arena, &task, "action", "erase");
-	if (!backup_task_poll(r, backup_store_name(r) ?: backup_repository_node(r), task, &answer))
+	if (!backup_task_poll(r, backup_store_host(r) ?: backup_repository_node(r), task, &answer))
 		return;
 	if (value_is(value_get(&answer, "state"), "done")) {
 		plan_delete(rc->plan, r->row, NULL);
@@ -274,7 +273,7 @@ static bool is_abandoned(const struct backup_repository *r, const char *current)
 	const char *first =
 		backup_repository_name(a, value_get_cstr(a, &r->state, "uid"), r->target.epoch);
 
-	return backup_store_name(r) != NULL && strcmp(current, r->row->name) != 0 &&
+	return strcmp(current, r->row->name) != 0 &&
 	       bytes_has_prefix(BYTES_STR(r->row->name), BYTES_STR(first)) &&
 	       value_get(&r->state, "backups") == NULL;
 }
@@ -293,7 +292,7 @@ static bool maintain_repository(struct backup_repository *r)
 	if (r->target.is_copy &&
 	    value_integer(value_get(&r->state, "lineage")) != r->target.lineage)
 		return false;
-	if (backup_store_name(r) == NULL && r->target.uses_nodes)
+	if (backup_store_check(r) != NULL || (backup_store_host(r) == NULL && r->target.uses_nodes))
 		return false;
 	if (value_true(value_get(&r->state, "erasing"))) {
 		erase_repository(r);

@@ -143,7 +143,7 @@ static struct value make_task(struct arena *a, const struct backup_group *g,
 	for (const struct backup_member *m = g->members; m < g->members + g->count; m++) {
 		id = arena_printf(a, "%s/%s/%s/%s", id, m->repository.row->uid,
 				  backup_outcome_base(&m->repository), m->claim.request);
-		if (backup_store_name(&m->repository) != NULL)
+		if (!has_earlier_agent(m->repository.rc, pod))
 			id = arena_printf(
 				a, "%s/%lld", id,
 				(long long)backup_repository_number(&m->repository, "prunes"));

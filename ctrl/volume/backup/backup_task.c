@@ -2,12 +2,13 @@
 /*
  * step: runs a task on a node. [fields: unchecked]
  *
- *   grant access at the storing nodes, post the task -> again until it has ended -> revoke
+ *   grant access at the stores, post the task -> again until it has ended -> revoke
  *
- * A storing node forgets a grant that is not repeated, so one that cannot be revoked ends by itself.
+ * A store is a node, or for the bucket this master. It forgets a grant that is not repeated, so one that cannot be revoked ends by itself.
  */
 #include "api/machinery/codec/json.h"
 #include "base/ip.h"
+#include "base/url.h"
 #include "ctrl/volume/backup/backups.h"
 #include "ctrl/volume/provisioner.h"
 
@@ -50,6 +51,26 @@ bool backup_task_wait(struct backup_repository *r, const char *why, struct value
 	return false;
 }
 
+/*
+ * An agent of an earlier release needs the credentials of the bucket. Any node can claim to be one, so they
+ * go only with a repository of that release, and only until the node that reads its volume is upgraded.
+ */
+bool backup_task_can_run_on(const struct backup_repository *r, const struct cache_row *node)
+{
+	return backup_node_knows_stores(node) ||
+	       (backup_store_host(r) == NULL && value_get(&r->state, "viaMaster") == NULL);
+}
+
+static const char *describe_store(const struct backup_repository *r)
+{
+	const char *host = backup_store_host(r);
+
+	if (host == NULL)
+		return "the bucket";
+	return arena_printf(r->rc->arena, "%snode %s",
+			    backup_store_name(r) == NULL ? "the directory of " : "", host);
+}
+
 void backup_task_add_access(const struct backup_repository *r, struct value *task)
 {
 	struct arena *a = r->rc->arena;
@@ -57,12 +78,12 @@ void backup_task_add_access(const struct backup_repository *r, struct value *tas
 	value_take(a, task, &r->state, "repository");
 	value_set(a, task, "password",
 		  value_text(value_bytes(value_path(r->secret, "data.password"))));
-	value_remove(task, "store");
-	if (backup_store_name(r) != NULL)
-		value_set_str(a, value_need_object(a, task, "store"), "node", backup_store_name(r));
+	value_set(a, task, "store", value_object());
+	value_set_str(a, value_get(task, "store"), "name", describe_store(r));
+	value_set_nonempty(a, value_get(task, "store"), "node", backup_store_host(r));
 }
 
-/* ---- storing nodes ---- */
+/* ---- stores ---- */
 
 struct call {
 	struct backup_repository *repository;
@@ -70,23 +91,23 @@ struct call {
 	const struct cache_row *node;
 	struct value *task;
 	enum backup_access access;
-	/* The task and its siblings, as far as they use another node. */
+	/* The task and its siblings, unless the node gets the credentials of the bucket. */
 	struct value *sources[VOLUME_GROUP_MAX];
 	size_t count;
 };
 
+/* "" for the bucket. */
 static const char *name_store(const struct call *c, const struct value *source)
 {
 	return value_cstr(c->rc->arena, value_path(source, "store.node"));
 }
 
-/* NULL unless it is ready. */
-static const struct cache_row *find_store(const struct call *c, const struct value *source)
+static bool is_store_ready(const struct call *c, const struct value *source)
 {
 	const struct cache_row *row =
 		cache_get(reconcile_kind(c->rc, KIND_NODE), "", name_store(c, source));
 
-	return row != NULL && row->ready ? row : NULL;
+	return backup_store_host(c->repository) == NULL || (row != NULL && row->ready);
 }
 
 static void list_sources(struct call *c)
@@ -94,34 +115,33 @@ static void list_sources(struct call *c)
 	const struct value *action = value_get(c->task, "action"),
 			   *siblings = value_get(c->task, "siblings");
 
-	if (value_get(c->task, "store") == NULL)
-		return;
-	if (value_is(action, "erase")) {
+	if (value_is(action, "erase"))
 		value_remove(c->task, "password");
+	if (!backup_node_knows_stores(c->node))
 		return;
-	}
 	c->access = value_is(action, "backup")  ? BACKUP_APPEND
 		    : value_is(action, "prune") ? BACKUP_PRUNE
+		    : value_is(action, "erase") ? BACKUP_ERASE
 						: BACKUP_READ;
 	c->sources[c->count++] = c->task;
 	for (size_t i = 0; i < value_item_count(siblings) && c->count < VOLUME_GROUP_MAX; i++)
 		c->sources[c->count++] = value_item(siblings, i);
 }
 
-/* A node that is to hold the restored data learns nothing from the password that it would not see. */
+/* A node that is to hold the restored data learns nothing from the password that it would not see.
+ * The host of a directory may be the only node. */
 static bool would_disclose_password(const struct call *c)
 {
+	if (c->access == BACKUP_ERASE || backup_store_name(c->repository) == NULL)
+		return false;
 	for (size_t i = 0; i < c->count; i++)
 		if (strcmp(name_store(c, c->sources[i]), c->node->name) == 0)
 			return !value_is(value_get(c->task, "action"), "restore");
 	return false;
 }
 
-/*
- * "" if the node has no address. Nodes report their own, which must not lead to a loopback or link-local
- * one. The user tells the client from an earlier machine of its name, which still has a certificate.
- */
-static const char *make_url(const struct call *c, const struct value *source)
+/* "" if it has none. Nodes report their own, which must not lead to a loopback or link-local one. */
+static const char *find_node_address(const struct call *c, const struct value *source)
 {
 	const struct value *node = provisioner_read(c->rc, KIND_NODE, "", name_store(c, source));
 	const int64_t port =
@@ -136,13 +156,45 @@ static const char *make_url(const struct call *c, const struct value *source)
 		    !ip_parse(value_get_bytes(item, "address"), &ip) || !ip_is_global_unicast(&ip))
 			continue;
 		host = arena_ip_text(a, &ip);
-		return arena_printf(
-			a, "https://%s@%s:%lld/" BACKUP_STORE_PATH "/" BACKUP_STORE_VOLUMES "/%s/",
-			c->node->uid,
-			strchr(host, ':') != NULL ? arena_printf(a, "[%s]", host) : host,
-			(long long)port, value_get_cstr(a, source, "repository"));
+		return arena_printf(a, "%s:%lld",
+				    strchr(host, ':') != NULL ? arena_printf(a, "[%s]", host)
+							      : host,
+				    (long long)port);
 	}
 	return "";
+}
+
+/* The user tells the client from an earlier machine of its name, which still has a certificate. */
+static const char *make_url(const struct call *c, const struct value *source)
+{
+	struct arena *a = c->rc->arena;
+	const char *address =
+		backup_store_host(c->repository) != NULL
+			? find_node_address(c, source)
+			: arena_text(
+				  a,
+				  url_split(BYTES_STR(c->repository->target.master_url)).authority);
+
+	if (address[0] == '\0')
+		return "";
+	return arena_printf(a, "https://%s@%s/" BACKUP_STORE_PATH "/" BACKUP_STORE_VOLUMES "/%s/",
+			    c->node->uid, address, value_get_cstr(a, source, "repository"));
+}
+
+static struct plan_op *post_grant(const struct call *c, const char *store, struct value *grant)
+{
+	const struct backup_repository *r = c->repository;
+	const bool is_bucket = backup_store_host(r) == NULL;
+	struct plan_op *op =
+		plan_node_call(c->rc->plan, is_bucket ? "own" : store, BACKUP_GRANT_PATH, "");
+
+	if (is_bucket)
+		op->target.resource = BACKUP_GRANT_RESOURCE;
+	if (backup_store_name(r) == NULL)
+		value_set_str(c->rc->arena, grant, "target",
+			      is_bucket ? r->target.bucket : r->target.directory);
+	op->body = BYTES_STR(arena_json_text(c->rc->arena, grant));
+	return op;
 }
 
 /* The task can do without a sibling, and without a revocation. */
@@ -154,16 +206,14 @@ static void send_grants(const struct call *c, enum backup_access access)
 		struct value grant = value_object();
 		struct plan_op *op;
 
-		if (find_store(c, c->sources[i]) == NULL)
+		if (!is_store_ready(c, c->sources[i]))
 			continue;
 		value_take(a, &grant, c->sources[i], "repository");
 		value_set_str(a, &grant, "task", value_get_cstr(a, c->task, "id"));
 		value_set_str(a, &grant, "node", c->node->name);
 		value_set_str(a, &grant, "uid", c->node->uid);
 		value_set_str(a, &grant, "access", backup_access_names[access]);
-		op = plan_node_call(c->rc->plan, name_store(c, c->sources[i]), BACKUP_GRANT_PATH,
-				    "");
-		op->body = BYTES_STR(arena_json_text(a, &grant));
+		op = post_grant(c, name_store(c, c->sources[i]), &grant);
 		op->tag = value_get_cstr(a, &grant, "repository");
 		op->alone = i > 0 || access == BACKUP_NO_ACCESS;
 	}
@@ -186,10 +236,11 @@ static bool fails_for_room(const struct call *c, struct value *ret)
 
 		if (!value_true(value_get(&answer, "full")))
 			continue;
-		backup_task_fail(c->repository,
-				 arena_printf(a, "node %s has no room for the backups",
-					      name_store(c, c->sources[i])),
-				 ret);
+		backup_task_fail(
+			c->repository,
+			arena_printf(a, "%s has no room for the backups",
+				     value_cstr(a, value_path(c->sources[i], "store.name"))),
+			ret);
 		value_set_str(a, ret, "full", value_get_cstr(a, c->sources[i], "repository"));
 		return true;
 	}
@@ -201,8 +252,8 @@ static bool wait_for_store(const struct call *c, const char *why, struct value *
 	struct arena *a = c->rc->arena;
 
 	if (!backup_task_wait(c->repository,
-			      arena_printf(a, "node %s, which stores the backups, %.1000s",
-					   name_store(c, c->task), why),
+			      arena_printf(a, "%s, which stores the backups, %.1000s",
+					   describe_store(c->repository), why),
 			      ret))
 		return false;
 	value_set(a, ret, "unreachable", value_bool(true));
@@ -220,7 +271,7 @@ static void send_task(const struct call *c)
 	for (size_t i = 0; i < c->count; i++)
 		value_set_str(a, value_get(c->sources[i], "store"), "url",
 			      make_url(c, c->sources[i]));
-	if (value_get(c->task, "store") == NULL)
+	if (c->count == 0)
 		value_set_str(a, c->task, "bucket", c->repository->target.bucket);
 	op = plan_node_call(c->rc->plan, arena_strdup(a, c->node->name), VOLUME_TASK_PATH, "");
 	op->body = BYTES_STR(arena_json_text(a, c->task));
@@ -272,18 +323,19 @@ bool backup_task_poll(struct backup_repository *r, const char *node, struct valu
 	if (would_disclose_password(&c))
 		return backup_task_fail(r, arena_printf(a, "node %s stores the backups", node),
 					ret);
-	if (c.count > 0 && !backup_node_knows_stores(c.node))
-		return backup_task_fail(
-			r,
-			arena_printf(a, "node %s: its agent is too old for backups on nodes", node),
-			ret);
-	if (c.count > 0 && backup_store_is_gone(r))
+	if (!backup_task_can_run_on(r, c.node))
+		return backup_task_fail(r, arena_printf(a, "node %s is not upgraded yet", node),
+					ret);
+	if (c.count > 0 && backup_store_host(r) == NULL &&
+	    value_is(value_get(&r->state, "node"), node))
+		value_set(a, &r->state, "viaMaster", value_bool(true));
+	if (backup_store_is_gone(r))
 		return backup_task_fail(
 			r,
 			arena_printf(a, "node %s, which stores the backups, has left the cluster",
 				     backup_store_name(r)),
 			ret);
-	if (c.count > 0 && find_store(&c, &task) == NULL)
+	if (!is_store_ready(&c, &task))
 		return wait_for_store(&c, "is not ready", ret);
 	if (sent == NULL) {
 		send_task(&c);

@@ -8,9 +8,6 @@
 #include "ctrl/volume/backup/choice.h"
 #include "ctrl/volume/volumes.h"
 
-/* An administrator: no smaller role can create pods everywhere and run tasks on nodes. */
-#define BACKUP_ACCOUNT "system:volume-backup-controller"
-
 /* The first default backups of an upgraded cluster are spread over this time. */
 #define BACKUP_SPREAD_MS (INT64_C(30) * 60 * 1000)
 
@@ -96,6 +93,8 @@ void backup_repository_save(struct backup_repository *r);
 
 /* ---- backup_task.c ---- */
 
+/* Is its agent recent enough for this repository? */
+bool backup_task_can_run_on(const struct backup_repository *r, const struct cache_row *node);
 void backup_task_add_access(const struct backup_repository *r, struct value *task);
 /*
  * Starts a task on a node, or asks for it again. True: it has ended, or could not run for minutes,
@@ -164,12 +163,16 @@ void backup_check_note_backup(struct backup_repository *r, const struct value *o
 
 /* ---- backup_place.c ---- */
 
-/* The node that stores the repository. NULL: it is in the bucket. "": none is chosen yet. */
+/* The node that stores the repository. NULL: it is in the bucket or a directory. "": none is chosen yet. */
 const char *backup_store_name(const struct backup_repository *r);
 bool backup_store_is_gone(const struct backup_repository *r); /* Also if none is chosen. */
+/* The node whose agent serves it, also from a directory. NULL: a master does. */
+const char *backup_store_host(const struct backup_repository *r);
+/* Why the present settings do not lead to it; NULL if they do. */
+const char *backup_store_check(const struct backup_repository *r);
 void backup_store_note_full(struct backup_repository *r);
 bool backup_node_knows_stores(const struct cache_row *node);
-/* For a repository on a node. Leaves `free_bytes` and `has_failed` zero. */
+/* Leaves `free_bytes` and `has_failed` zero. */
 struct backup_node *backup_list_nodes(const struct backup_repository *r,
 				      const struct backup_claim *c, const char *reader,
 				      size_t *ret_count);

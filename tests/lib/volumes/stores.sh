@@ -58,3 +58,11 @@ release_backup() {
 is_answered() { # CLAIM
 	status_of "$1" ".request == \"$request\""
 }
+# Prints the status of the response to a node's request, whose body is then in the file `answer`.
+ask_as_node() { # MACHINE METHOD URL [OPTION OF CURL]...
+	local pki
+
+	pki=$(cd "$DIR/$1/etc" && realpath "$(jq -r .pki agent.json)")
+	on "$1" curl -s -o "$DIR/answer" -w '%{http_code}' --cacert "$pki/ca.crt" --cert "$pki/m$1.crt" --key "$pki/m$1.key" \
+		--user "$(field "/api/v1/nodes/m$1" .metadata.uid):" -X "$2" "$3" "${@:4}"
+}

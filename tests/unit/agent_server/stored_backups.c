@@ -3,10 +3,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/storage/backups/rest.h"
+#include "agent/storage/backups/files.h"
 #include "agent/storage/disk/remove.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/os/file.h"
+#include "daemon/backups/rest.h"
 #include "tests/lib/test.h"
 
 /* The SHA-256 of "abc". */
@@ -29,8 +30,9 @@ static const char *list(struct arena *a, const char *root, const char *folder)
 	scoped_buf text = { 0 };
 
 	CHECK_OK(stored_files_list(a, root, folder, &listing));
-	rest_write_listing(&listing, &text);
-	return arena_text(a, buf_bytes(&text));
+	for (size_t i = 0; i < listing.count; i++)
+		rest_listing_add(&text, listing.files[i].name, listing.files[i].bytes);
+	return arena_text(a, rest_listing_end(&text));
 }
 
 TEST(stored_files, a_file_is_whole_or_absent_and_never_changes)
@@ -38,10 +40,11 @@ TEST(stored_files, a_file_is_whole_or_absent_and_never_changes)
 	char dir[] = "/tmp/tripod-backups.XXXXXX";
 	scoped_arena a = { 0 };
 	const char *root = arena_printf(&a, "%s/backups", mkdtemp(dir));
-	struct stored_draft killed = { 0 };
+	const char *killed = arena_printf(&a, "%s/.drafts/other", root);
+	struct stored_draft own = { 0 };
 
 	CHECK_STR(list(&a, root, "r"), "[]");
-	CHECK_OK(stored_files_remove(root, "r") ?: stored_drafts_remove(root));
+	CHECK_OK(stored_files_remove(root, "r") ?: stored_drafts_remove_stale(root));
 	CHECK(access(root, F_OK) != 0);
 	CHECK_ERR(put(root, "r/ba/x", "abd", ABC), ERR_BAD_REQUEST);
 	CHECK_STR(list(&a, root, "r"), "[]");
@@ -51,9 +54,10 @@ TEST(stored_files, a_file_is_whole_or_absent_and_never_changes)
 	CHECK_ERR(put(root, "../x", "abc", NULL), ERR_BAD_REQUEST);
 	CHECK_STR(file_read_text(&a, arena_printf(&a, "%s/r/ba/x", root), 9), "abc");
 	CHECK_STR(list(&a, root, "r"), "[{\"name\":\"x\",\"size\":3}]");
-	CHECK_OK(stored_draft_begin(root, &killed) ?: stored_drafts_remove(root));
-	CHECK(access(killed.path, F_OK) != 0);
-	stored_draft_end(&killed);
+	CHECK_OK(stored_draft_begin(root, &own) ?: file_write(killed, BYTES_STR(""), 0600));
+	CHECK_OK(stored_drafts_remove_stale(root));
+	CHECK(access(killed, F_OK) != 0 && access(own.path, F_OK) == 0);
+	stored_draft_end(&own);
 	CHECK_OK(stored_files_remove(root, "r"));
 	CHECK_STR(list(&a, root, "r"), "[]");
 	CHECK_OK(disk_remove(dir));
@@ -104,7 +108,7 @@ TEST(backup_rest, each_access_allows_only_what_its_task_needs)
 		{ "DELETE volumes/0a/locks/" ABC, "volumes/0a/locks/" ABC, "-ap" },
 		{ "POST volumes/0a/keys/" ABC, "volumes/0a/keys/" ABC, "-a-" },
 		{ "DELETE volumes/0a/keys/" ABC, "volumes/0a/keys/" ABC, "---" },
-		{ "DELETE volumes/0a" },
+		{ "DELETE volumes/0a", "volumes/0a", "---" },
 		{ "DELETE volumes/0a/locks" },
 		{ "PUT volumes/0a/config" },
 		{ "GET volumes" },
@@ -125,6 +129,8 @@ TEST(backup_rest, each_access_allows_only_what_its_task_needs)
 		if (r == NULL)
 			continue;
 		CHECK(!rest_allows(BACKUP_NO_ACCESS, r));
+		CHECK(rest_allows(BACKUP_ERASE, r) ==
+		      (strcmp(rows[i].request, "DELETE volumes/0a") == 0));
 		CHECK_STR(arena_printf(&a, "%c%c%c", rest_allows(BACKUP_READ, r) ? 'r' : '-',
 				       rest_allows(BACKUP_APPEND, r) ? 'a' : '-',
 				       rest_allows(BACKUP_PRUNE, r) ? 'p' : '-'),

@@ -72,28 +72,6 @@ TEST(restic_adapter, old_versions_have_messages_instead_of_statuses)
 	CHECK_INT(restic_parse_version(BYTES_STR("restic -1.2")), 0);
 }
 
-#define PACK "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
-
-TEST(restic_adapter, a_pack_is_damaged_only_if_it_was_read_whole)
-{
-	static const char *const rows[][2] = {
-		{ "Pack ID does not match, want " PACK ", got 00", PACK },
-		{ "x\npack " PACK " contains 2 errors: []\ny", PACK },
-		{ "pack " PACK " contains 1 errors: [partial download error: EOF]", "" },
-		{ "pack " PACK " failed to download", "" },
-		{ "pack " PACK ": does not exist", "" },
-		{ "  file \"pack " PACK " contains \" blob not found", "" },
-		{ "pack 01234567 contains 1 errors", "" },
-	};
-	scoped_arena a = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		const struct value packs = restic_parse_damaged_packs(&a, BYTES_STR(rows[i][0]));
-
-		CHECK_STR(value_cstr(&a, value_at(&packs, 0)), rows[i][1]);
-	}
-}
-
 TEST(restic_adapter, a_name_never_becomes_the_syntax_of_a_pattern)
 {
 	static const char *const rows[][2] = {

@@ -519,6 +519,7 @@ TEST(volume_backups, damage_ends_only_when_a_node_has_seen_it_gone)
 	struct arena *a = &c.w.arena;
 
 	start(&c, REQUEST("once"), "");
+	use_earlier_release(&c); /* Its agent repairs a repository. */
 	run(&c, MINUTE, SOUND);
 	for (size_t i = 0; i < ARRAY_SIZE(days); i++) {
 		const bool is_backup = days[i].share[0] == '\0';

@@ -20,6 +20,7 @@ struct cluster {
 	struct world w;
 	struct signer signer;
 	struct backup_target target;
+	bool sees_prunes;   /* Otherwise they succeed, and count as no task. */
 	struct value task;  /* The last one that was sent to a node. */
 	struct value tasks; /* The IDs that AGENT has seen. */
 	struct value
@@ -60,11 +61,29 @@ static inline void note_call(struct cluster *c, const struct client_call *call)
 				   : arena_printf(a, "%s@%s", value_get_cstr(a, &body, "action"),
 						  call->target.name);
 
+	if (value_get(&body, "bucket") != NULL)
+		text = arena_printf(a, "%s+credentials", text);
+	if (value_is(value_get(&body, "target"), c->target.bucket))
+		CHECK_STR(call->target.resource, BACKUP_GRANT_RESOURCE);
 	if (value_is(value_path(&body, "store.node"), call->target.name) &&
-	    !value_is(value_get(&body, "action"), "restore"))
+	    c->target.directory == NULL && !value_is(value_get(&body, "action"), "restore"))
 		CHECK(value_get(&body, "password") == NULL);
 	if (c->calls.type == VALUE_LIST && !value_list_has(&c->calls, BYTES_STR(text)))
 		value_append(a, &c->calls, value_str(text));
+}
+
+static inline void answer_task(struct cluster *c, const struct client_call *call,
+			       const char *answer)
+{
+	struct arena *a = &c->w.arena;
+	const struct value task = volume_document_parse(a, BYTES_STR(arena_text(a, call->body)));
+
+	if (!c->sees_prunes && value_is(value_get(&task, "action"), "prune")) {
+		c->w.client.node_answer = DONE("", "");
+		return;
+	}
+	c->task = task;
+	c->w.client.node_answer = answer == AGENT ? answer_as_agent(c) : answer;
 }
 
 /* False: nothing happens before that time. */
@@ -76,14 +95,12 @@ static inline bool step(struct cluster *c, uint64_t until_ms, const char *answer
 	if (&next->link != &c->w.client.calls &&
 	    strcmp(next->target.subresource ?: "", "proxy") == 0) {
 		note_call(c, next);
-		c->w.client.node_answer = answer;
+		c->w.client.node_answer =
+			strcmp(next->target.resource, BACKUP_GRANT_RESOURCE) == 0 ? "{}" : answer;
 	}
 	if (&next->link != &c->w.client.calls &&
-	    strcmp(next->target.path ?: "", VOLUME_TASK_PATH) == 0) {
-		c->task = volume_document_parse(&c->w.arena,
-						BYTES_STR(arena_text(&c->w.arena, next->body)));
-		c->w.client.node_answer = answer == AGENT ? answer_as_agent(c) : answer;
-	}
+	    strcmp(next->target.path ?: "", VOLUME_TASK_PATH) == 0)
+		answer_task(c, next, answer);
 	return fake_client_step(&c->w.client) || fake_clock_step(&c->w.clock, until_ms);
 }
 
@@ -102,8 +119,10 @@ static inline const char *run(struct cluster *c, uint64_t ms, const char *answer
 
 static inline void set_epoch(struct cluster *c, const char *epoch, uint32_t lineage, bool is_copy)
 {
-	c->target =
-		(struct backup_target){ "bucket", NULL, epoch, lineage, is_copy, epoch, "secret" };
+	c->target = (struct backup_target){ "bucket", NULL,
+					    epoch,    lineage,
+					    is_copy,  epoch,
+					    "secret", .master_url = "https://10.0.0.1:6443" };
 	world_put(&c->w,
 		  "{'apiVersion':'v1','kind':'Secret','metadata':{'name':'tripod-backup',"
 		  "'namespace':'kube-system','labels':{'epoch':'%s'}}}",
@@ -155,7 +174,8 @@ static inline void start(struct cluster *c, const char *of_claim, const char *of
 	world_init(w);
 	c->signer = (struct signer){ .read_backup_target = read_target };
 	set_epoch(c, "e1", 1, false);
-	world_put(w, "{'apiVersion':'v1','kind':'Node','metadata':{'name':'a'},"
+	world_put(w, "{'apiVersion':'v1','kind':'Node','metadata':{'name':'a',"
+		     "'annotations':{'" BACKUP_STORE_FREE_NOTE "':'0'}},"
 		     "'status':{'conditions':[{'type':'Ready','status':'True'}]}}");
 	world_put(w,
 		  "{'apiVersion':'storage.k8s.io/"
@@ -164,9 +184,21 @@ static inline void start(struct cluster *c, const char *of_claim, const char *of
 		  strstr(of_class, "min-age") == NULL && of_class[0] != '\0' ? "," : "", of_class);
 	put_claim(c, "u", of_claim);
 	put_pod(c);
+	c->sees_prunes = false;
 	c->tasks = value_object();
 	c->calls = value_null();
 	open_manager(c);
+}
+
+/* Right after `start`: node a and the claim's repository are those of an earlier release. */
+static inline void use_earlier_release(struct cluster *c)
+{
+	world_put(&c->w, "{'apiVersion':'v1','kind':'Node','metadata':{'name':'a'},"
+			 "'status':{'conditions':[{'type':'Ready','status':'True'}]}}");
+	world_put(&c->w, "{'apiVersion':'v1','kind':'Secret','type':'" VOLUME_REPOSITORY_TYPE "',"
+			 "'metadata':{'name':'volume-backup-u-e1','namespace':'kube-system',"
+			 "'annotations':{'" VOLUME_REPOSITORY_NOTE "':'{\\'repository\\':\\'e1\\',"
+			 "\\'namespace\\':\\'n\\',\\'claim\\':\\'c\\',\\'uid\\':\\'u\\'}'}}}");
 }
 
 /* The IDs in the repository of an epoch, or "none". */

@@ -68,7 +68,7 @@ TEST(volume_backups, a_node_with_the_data_prunes_only_if_no_other_can)
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		const struct backup_node *n =
-			backup_choose_pruner(nodes, parse_nodes(&a, rows[i][0], nodes));
+			backup_choose_pruner(nodes, parse_nodes(&a, rows[i][0], nodes), false);
 
 		CHECK_STR(n != NULL ? n->name : "", rows[i][1]);
 	}
@@ -90,6 +90,7 @@ static void put_node(struct cluster *c, const char *name, const char *free, cons
 
 static void use_nodes(struct cluster *c)
 {
+	c->sees_prunes = true;
 	c->target.uses_nodes = true;
 	c->target.bucket = "";
 	put_node(c, "a", "900", "True");
@@ -232,7 +233,7 @@ TEST(volume_backups, an_earlier_agent_neither_stores_nor_takes_backups_on_nodes)
 {
 	static const char *const rows[][2] = {
 		{ "b", "the cluster has no bucket, and no other node with room for the backups" },
-		{ "a", "node a: its agent is too old for backups on nodes" },
+		{ "a", "node a is not upgraded yet" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -317,23 +318,100 @@ static const char *get_expected(struct cluster *c)
 		       ?: "";
 }
 
-TEST(volume_backups, no_node_gets_the_credentials_of_a_bucket_unasked)
+static void use_bucket(struct cluster *c)
+{
+	use_nodes(c);
+	c->target.uses_nodes = false;
+	c->target.bucket = "credentials";
+}
+
+TEST(volume_backups, a_default_backup_goes_to_the_bucket_through_the_master)
 {
 	struct cluster c;
 
 	start_with_class(&c, "", LOCAL_PATH, "");
-	c.target.uses_nodes = false;
-	c.target.bucket = "credentials";
-	run(&c, 2 * DAY, DONE("1", ""));
-	CHECK_STR(list_backups(&c, "e1"), "none");
-	request_backup(&c);
-	run(&c, 3 * DAY, DONE("1", ""));
+	use_bucket(&c);
+	run(&c, 2 * HOUR, DONE("1", ""));
+	CHECK_STR(list_calls(&c), "append>own backup@a none>own prune>own prune@b");
+	CHECK_STR(value_cstr(&c.w.arena, value_path(&c.task, "store.url")),
+		  "https://uid-b@10.0.0.1:6443/backups/volumes/e1/");
 	CHECK_STR(list_backups(&c, "e1"), "1");
-	CHECK_STR(get_status(&c, "skipped"),
-		  "backups to the bucket need an annotation such as tripod.io/backup=24h");
-	CHECK_STR(get_problem(&c), "");
-	CHECK_STR(get_expected(&c), "");
+	CHECK_STR(get_expected(&c), "24h");
 	world_deinit(&c.w);
+}
+
+TEST(volume_backups, a_node_gets_no_credentials_by_calling_itself_old)
+{
+	struct cluster c;
+
+	start(&c, OFTEN, "");
+	use_bucket(&c);
+	put_node(&c, "a", NULL, "True");
+	run(&c, HOUR, DONE("1", ""));
+	CHECK_STR(list_calls(&c), "");
+	CHECK_STR(get_problem(&c), "node a is not upgraded yet");
+	world_deinit(&c.w);
+}
+
+TEST(volume_backups, an_earlier_repository_needs_credentials_until_its_node_is_upgraded)
+{
+	struct cluster c;
+
+	start(&c, OFTEN, "");
+	use_bucket(&c);
+	use_earlier_release(&c);
+	run(&c, 15 * MINUTE, DONE("1", ""));
+	CHECK_STR(list_calls(&c), "backup@a+credentials prune>own prune@b none>own");
+	put_node(&c, "a", "900", "True");
+	run(&c, 10 * MINUTE, DONE("2", ""));
+	CHECK_STR(list_calls(&c), "append>own backup@a none>own prune>own prune@b");
+	put_node(&c, "a", NULL, "True");
+	run(&c, 10 * MINUTE, DONE("3", ""));
+	CHECK(strstr(list_calls(&c), "credentials") == NULL);
+	CHECK_STR(list_backups(&c, "e1"), "112");
+	world_deinit(&c.w);
+}
+
+TEST(volume_backups, a_damaged_repository_in_the_bucket_gets_a_successor)
+{
+	struct cluster c;
+
+	start(&c, REQUEST("once"), "");
+	run(&c, MINUTE, SOUND);
+	CHECK_STR(run(&c, DAY, DAMAGED), "check");
+	request_backup(&c);
+	run(&c, MINUTE, DONE("2", ""));
+	CHECK_STR(list_backups(&c, "e1"), "1");
+	CHECK_STR(list_backups(&c, "e1n1"), "2");
+	world_deinit(&c.w);
+}
+
+TEST(volume_backups, the_host_of_a_directory_gets_no_password_while_another_node_will_do)
+{
+	static const char *const rows[][3] = {
+		{ "b", "True", "append>b backup@a none>b prune>b prune@c" },
+		{ "b", "False", "append>b backup@a none>b prune>b prune@a" },
+		{ "a", "False", "append>a backup@a none>a prune>a prune@b" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster c;
+
+		start(&c, REQUEST("once"), "");
+		use_nodes(&c);
+		put_node(&c, "c", "700", rows[i][1]);
+		c.target.uses_nodes = false;
+		c.target.directory_node = rows[i][0];
+		c.target.directory_id = "1d";
+		c.target.directory = "1d:/mnt";
+		run(&c, MINUTE, DONE("1", ""));
+		CHECK_STR(list_calls(&c), rows[i][2]);
+		/* Its files are not in another directory, and their absence there is no damage. */
+		c.target.directory_id = "2d";
+		run(&c, 2 * DAY, DAMAGED);
+		CHECK_STR(list_calls(&c), "");
+		world_deinit(&c.w);
+	}
 }
 
 TEST(volume_backups, a_default_backup_that_cannot_be_had_is_no_problem)

@@ -182,7 +182,7 @@ TEST(backup_catalog, series_of_former_masters_expire)
 					      .current = c.series[c.count - 1].files };
 		char got[4] = "";
 
-		catalog_expire_former(&c, &r, cases[i].members);
+		catalog_expire_former(&c, &r, cases[i].members, 1);
 		for (size_t k = 0; k < c.count; k++)
 			got[k] = c.series[k].expired ? 'x' : '.';
 		CHECK_STR(got, cases[i].want);
@@ -208,7 +208,7 @@ TEST(backup_catalog, a_former_master_keeps_its_series_for_as_many_intervals_as_s
 		/* The last three series are of this master. */
 		for (size_t i = c.file_count / 2; i < c.file_count; i++)
 			c.files[i].member = r.current->member;
-		catalog_expire_former(&c, &r, (uint64_t[]){ 0 });
+		catalog_expire_former(&c, &r, (uint64_t[]){ 0 }, 3);
 		for (size_t i = 0; i < c.count; i++)
 			got[i] = c.series[i].expired ? 'x' : '.';
 		CHECK_STR(got, want[keep - 1]);

@@ -1,26 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which node gets the copies of a master's backups. */
-#include "master/backup/node_choice.h"
+#include "ctrl/volume/backup/choice.h"
 #include "tests/lib/test.h"
 
 #define BYTES_NEEDED 100
 
 /* Letters: current, failed, down, without room, in a zone of the masters. */
-static struct backup_candidate make_node(const char *name, int64_t created, const char *traits)
+static struct backup_node make_node(const char *name, int64_t created, const char *traits)
 {
-	return (struct backup_candidate){ .name = name,
-					  .created = created,
-					  .free_bytes =
-						  BYTES_NEEDED + (strchr(traits, 'w') == NULL),
-					  .is_ready = strchr(traits, 'd') == NULL,
-					  .shares_zone = strchr(traits, 'z') != NULL,
-					  .is_current = strchr(traits, 'c') != NULL,
-					  .has_failed = strchr(traits, 'f') != NULL };
+	return (struct backup_node){ .name = name,
+				     .created = created,
+				     .free_bytes = BYTES_NEEDED + (strchr(traits, 'w') == NULL),
+				     .is_usable = strchr(traits, 'd') == NULL,
+				     .zone = strchr(traits, 'z') != NULL ? "of-master" : "",
+				     .is_store = strchr(traits, 'c') != NULL,
+				     .has_failed = strchr(traits, 'f') != NULL };
 }
 
-static const char *choose(const struct backup_candidate *nodes, size_t count)
+static const char *choose(struct backup_node first, struct backup_node second)
 {
-	const struct backup_candidate *n = backup_choose_node(nodes, count, BYTES_NEEDED);
+	const struct backup_node nodes[] = { { "master", "of-master", .is_reader = true },
+					     first,
+					     second };
+	const struct backup_node *n =
+		backup_choose_lasting_store(nodes, ARRAY_SIZE(nodes), BYTES_NEEDED);
 
 	return n != NULL ? n->name : "none";
 }
@@ -37,12 +40,11 @@ TEST(backup_node_choice, follows_the_rules_in_any_order_of_the_nodes)
 		{ "w", "cfdw", "young" },
 	};
 
-	CHECK_STR(choose(&(struct backup_candidate){ 0 }, 0), "none");
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		const struct backup_candidate old = make_node("old", 1, cases[i].old),
-					      young = make_node("young", 2, cases[i].young);
+		const struct backup_node old = make_node("old", 1, cases[i].old),
+					 young = make_node("young", 2, cases[i].young);
 
-		CHECK_STR(choose((struct backup_candidate[]){ old, young }, 2), cases[i].chosen);
-		CHECK_STR(choose((struct backup_candidate[]){ young, old }, 2), cases[i].chosen);
+		CHECK_STR(choose(old, young), cases[i].chosen);
+		CHECK_STR(choose(young, old), cases[i].chosen);
 	}
 }

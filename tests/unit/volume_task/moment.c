@@ -46,11 +46,6 @@ struct err *restic_save(struct restic *r, const struct task_volume *v, struct re
 	return note_call(ret->id);
 }
 
-struct err *restic_forget(struct restic *r, const struct value *ids)
-{
-	return note_call("forget");
-}
-
 struct err *source_save_changes(struct task_source *s, uint64_t deadline_ms,
 				struct restic_summary *ret)
 {
@@ -110,9 +105,8 @@ TEST(backup_moment, a_snapshot_that_overflows_gives_way_to_the_freeze)
 		const char *calls, *saved, *message;
 	} cases[] = {
 		{ ERR_OK, 9000, "freeze snapshot read", "read", "" },
-		{ ERR_NO_SPACE, 9000, "freeze snapshot read forget live freeze changes", "changes",
-		  "" },
-		{ ERR_NO_SPACE, 0, "freeze snapshot read forget live", "live",
+		{ ERR_NO_SPACE, 9000, "freeze snapshot read live freeze changes", "changes", "" },
+		{ ERR_NO_SPACE, 0, "freeze snapshot read live", "live",
 		  "the backup is not consistent: lost" },
 		{ ERR_UNAVAILABLE, 9000, "freeze snapshot read", "none", "" },
 	};

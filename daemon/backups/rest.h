@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The requests of restic's REST protocol (doc/REST_backend.rst there), and who may make them. Pure. */
-#ifndef AGENT_STORAGE_BACKUPS_REST_H
-#define AGENT_STORAGE_BACKUPS_REST_H
+#ifndef DAEMON_BACKUPS_REST_H
+#define DAEMON_BACKUPS_REST_H
 
-#include "agent/storage/backups/files.h"
 #include "api/machinery/tripod/volume_tasks.h"
 
 #define REST_LIST_TYPE "application/vnd.x.restic.rest.v2"
 
-enum rest_verb { REST_CREATE, REST_LIST, REST_STAT, REST_GET, REST_PUT, REST_DELETE };
+enum rest_verb { REST_CREATE, REST_LIST, REST_STAT, REST_GET, REST_PUT, REST_DELETE, REST_ERASE };
 enum rest_type { REST_CONFIG, REST_KEYS, REST_LOCKS, REST_SNAPSHOTS, REST_INDEX, REST_DATA };
 
 struct rest_request {
@@ -27,7 +26,9 @@ struct err *rest_parse_request(struct arena *a, const char *method, const char *
 /* Takes the header Range, which may be empty. False: it selects nothing of such a file. */
 bool rest_parse_range(struct bytes header, int64_t file_bytes, int64_t *ret_offset,
 		      int64_t *ret_bytes);
-void rest_write_listing(const struct stored_listing *listing, struct buf *out);
+/* `listing` begins empty. The name must need no escapes in JSON. */
+void rest_listing_add(struct buf *listing, const char *name, int64_t bytes);
+struct bytes rest_listing_end(struct buf *listing);
 bool rest_allows(enum backup_access access, const struct rest_request *r);
 
 /* What the masters have permitted a node, for as long as they repeat it. */
@@ -35,6 +36,7 @@ struct backup_grant {
 	char *repository, *task;
 	/* The common name of its certificate, and its header Authorization. */
 	char *user, *authorization;
+	char *target; /* The bucket or the directory, as in struct backup_target. "": the node's disk. */
 	enum backup_access access;
 	uint64_t until_ms;
 	bool was_full; /* A put of the task was refused for lack of room. */

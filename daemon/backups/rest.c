@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: see rest.h. [fields: unchecked] */
-#include "agent/storage/backups/rest.h"
+#include "daemon/backups/rest.h"
 
 #include <stdlib.h>
 
@@ -54,8 +54,10 @@ struct err *rest_parse_request(struct arena *a, const char *method, const char *
 		return &unknown;
 	folder = arena_printf(a, BACKUP_STORE_VOLUMES "/%s", parts[1]);
 	*ret = (struct rest_request){ REST_CREATE, REST_CONFIG, parts[1], folder };
+	if (count == 2 && strcmp(method, "DELETE") == 0)
+		ret->verb = REST_ERASE;
 	if (count == 2)
-		return strcmp(method, "POST") == 0 ? NULL : &unknown;
+		return ret->verb == REST_ERASE || strcmp(method, "POST") == 0 ? NULL : &unknown;
 	type = find_word(type_names, ARRAY_SIZE(type_names), parts[2]);
 	if (type == ARRAY_SIZE(type_names))
 		return &unknown;
@@ -111,20 +113,24 @@ bool rest_parse_range(struct bytes header, int64_t file_bytes, int64_t *ret_offs
 	return *at == '\0' && (first < end || (header.len == 0 && file_bytes == 0));
 }
 
-/* Valid names need no escapes. */
-void rest_write_listing(const struct stored_listing *listing, struct buf *out)
+void rest_listing_add(struct buf *listing, const char *name, int64_t bytes)
 {
-	buf_add_byte(out, '[');
-	for (size_t i = 0; i < listing->count; i++)
-		buf_printf(out, "%s{\"name\":\"%s\",\"size\":%lld}", i > 0 ? "," : "",
-			   listing->files[i].name, (long long)listing->files[i].bytes);
-	buf_add_byte(out, ']');
+	buf_printf(listing, "%c{\"name\":\"%s\",\"size\":%lld}", listing->len > 0 ? ',' : '[', name,
+		   (long long)bytes);
+}
+
+struct bytes rest_listing_end(struct buf *listing)
+{
+	buf_add_str(listing, listing->len > 0 ? "]" : "[]");
+	return buf_bytes(listing);
 }
 
 bool rest_allows(enum backup_access access, const struct rest_request *r)
 {
 	const bool is_foundation = r->type == REST_CONFIG || r->type == REST_KEYS;
 
+	if (r->verb == REST_ERASE || access == BACKUP_ERASE)
+		return r->verb == REST_ERASE && access == BACKUP_ERASE;
 	if (r->verb == REST_LIST || r->verb == REST_STAT || r->verb == REST_GET)
 		return access != BACKUP_NO_ACCESS;
 	if (access == BACKUP_APPEND)
@@ -136,7 +142,7 @@ bool rest_allows(enum backup_access access, const struct rest_request *r)
 
 static bool can_write(enum backup_access access)
 {
-	return access == BACKUP_APPEND || access == BACKUP_PRUNE;
+	return access != BACKUP_NO_ACCESS && access != BACKUP_READ;
 }
 
 static void deinit_grant(struct backup_grant *grant)
@@ -145,6 +151,7 @@ static void deinit_grant(struct backup_grant *grant)
 	free(grant->task);
 	free(grant->user);
 	free(grant->authorization);
+	free(grant->target);
 }
 
 /* restic sends the user of its URL with an empty password. */
@@ -191,13 +198,13 @@ struct err *backup_grants_apply(struct backup_grants *g, const struct value *doc
 	if (access == BACKUP_NO_ACCESS)
 		return NULL;
 	if (g->count == LIMIT_BACKUP_GRANTS)
-		return err_new(ERR_TOO_MANY_REQUESTS,
-			       "too many tasks use the backups on this node");
+		return err_new(ERR_TOO_MANY_REQUESTS, "too many tasks use this store of backups");
 	ARRAY_GROW(g->items, g->count, g->cap);
 	g->items[g->count++] = (struct backup_grant){ mem_strdup(repository),
 						      mem_strdup(task),
 						      mem_printf("system:node:%s", node),
 						      make_authorization(&a, uid),
+						      mem_text(value_get_bytes(document, "target")),
 						      access,
 						      now_ms + GRANT_MS,
 						      *ret_was_full };
@@ -225,4 +232,5 @@ void backup_grants_deinit(struct backup_grants *g)
 	for (size_t i = 0; i < g->count; i++)
 		deinit_grant(&g->items[i]);
 	free(g->items);
+	*g = (struct backup_grants){ 0 };
 }
