@@ -1,45 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: findings about volumes and claims. A blamed claim explains its pods. [fields: unchecked] */
 #include "api/machinery/quantity.h"
+#include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/node_unreachable.h"
 #include "health/judge.h"
 #include "health/storage/volume_facts.h"
 
-#define COMPARED_MAX 64 /* With more Available volumes, none is named for a pending claim. */
-#define GUIDE        "docs/repair/volumes.md"
+#define COMPARED_MAX    64 /* With more Available volumes, none is named for a pending claim. */
+#define DAMAGE_SHOWN_MS (INT64_C(3) * 86400000) /* It outlasts a weekend. */
+#define GUIDE           "docs/repair/volumes.md"
 
 static struct explanation explain_dispute(const struct replicated_record *r)
 {
-	const size_t current = replicated_count(r, COPY_CURRENT),
-		     damaged = replicated_count_current(r, VERDICT_DAMAGED);
-	bool has_other_data = r->differing_bytes > 0;
-
-	COPIES_FOR(c, r) {
+	COPIES_FOR(c, r)
 		if (c->state == COPY_CURRENT && !replicated_is_present(c))
 			return (struct explanation){
 				"a copy may be damaged, and another one is away",
 				"start its node, or give it up if it will not return; see " GUIDE
 				"#the-copies-differ"
 			};
-		has_other_data |= c->state == COPY_STALE && !replicated_is_unwritten(c);
-	}
-	if (replicated_has_file_system(r) &&
-	    (replicated_count_current(r, VERDICT_NONE) > 0 ||
-	     (damaged > 0 && replicated_count_current(r, VERDICT_SOUND) > 0)))
-		return (struct explanation){
-			"a copy may be damaged, so each is being checked",
-			"wait, and restart no pod of the volume on a node with an earlier release"
-		};
-	if (replicated_count_current(r, VERDICT_UNKNOWN) > 0)
-		return (struct explanation){
-			"a copy may be damaged, and cannot be checked",
-			"remove the cause that the log of the pod's node names; stopping the "
-			"volume's pods repeats the check"
-		};
-	if (damaged == current && !has_other_data)
-		return (struct explanation){ "the file system is damaged in all copies",
-					     "restore a backup, or see " GUIDE
-					     "#the-file-system-is-damaged" };
 	return (struct explanation){
 		"the copies differ, and each may have data that the others lack",
 		"save a copy before you replace it or repair the volume; see " GUIDE
@@ -54,6 +33,19 @@ static void judge_volume_limits(struct judge *j, const struct replicated_record 
 		      "if the disk of the pod's node stalls, the pod cannot continue there",
 		      "if this lasts while all copies are current, look for 'loop device' in the "
 		      "agent's log");
+}
+
+static void judge_bad_blocks(struct judge *j, const struct replicated_record *r)
+{
+	COPIES_FOR(c, r)
+		if (c->state != COPY_REMOVED && c->damaged_s != 0 &&
+		    j->now_ms < c->damaged_s * 1000 + DAMAGE_SHOWN_MS)
+			JUDGE(j, CopyDamaged, WARNING, r->claim,
+			      arena_printf(j->a, "bad blocks were found in the copy on node %s",
+					   c->node),
+			      "Tripod rewrites them from another copy; examine that node's disk "
+			      "and memory, and see " GUIDE "#a-copy-has-bad-blocks",
+			      arena_time_text(j->a, c->damaged_s * 1000), .part = c->node);
 }
 
 /* "; it has no backup", or "" if the claim is not known. */
@@ -80,6 +72,7 @@ static void judge_copies(struct judge *j, const struct volume_index *index,
 	const struct replicated_record r = replicated_read(j->a, volume);
 
 	judge_volume_limits(j, &r);
+	judge_bad_blocks(j, &r);
 	if (value_is(phase, "Unavailable")) {
 		f.level = FINDING_ERROR;
 		f.text = arena_printf(j->a, "no node with a current copy works%s",

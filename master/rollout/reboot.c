@@ -41,7 +41,7 @@ static bool lacks_copies(const struct replicated_record *r)
 			return true;
 	}
 	/* A file system that a team has damaged must not hold up the reboots. */
-	if ((r->writer_problem[0] != '\0' || r->is_suspect) && r->differing_bytes == 0 &&
+	if (r->writer_problem[0] != '\0' && r->differing_bytes == 0 &&
 	    (int64_t)replicated_count(r, COPY_CURRENT) >= max(r->wanted_copies, 2))
 		return false;
 	return replicated_is_unhealthy(r);

@@ -85,44 +85,6 @@ struct err *disk_require_zeros(const char *device, int64_t bytes)
 						: "");
 }
 
-/* By the kernel, since e2fsck corrects superblocks and group descriptors even with journal_only. */
-static struct err *replay_journal(const char *device, const char *fs_type)
-{
-	scoped_fd fs = fsopen(fs_type, FSOPEN_CLOEXEC);
-
-	if (fs < 0 || fsconfig(fs, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
-	    fsconfig(fs, FSCONFIG_SET_FLAG, "ro", NULL, 0) != 0 ||
-	    fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
-		return err_errno(errno, "cannot open the file system");
-	return NULL;
-}
-
-static struct err *require_no_recorded_error(const char *device)
-{
-	scoped_fd fd = open(device, O_RDONLY | O_CLOEXEC);
-	uint8_t state = 0;
-
-	if (fd < 0 || pread(fd, &state, 1, EXT4_STATE_AT) < 0)
-		return err_errno(errno, "cannot read %s", device);
-	if ((state & EXT4_HAS_ERRORS) != 0)
-		return err_new(ERR_CORRUPT, "the file system has recorded errors, and is not "
-					    "mounted until its copies have passed a check");
-	return NULL;
-}
-
-/*
- * A repair would read one copy, perhaps a bad one, and write to all. So would a writable mount, which
- * writes whole blocks of inodes. After a crash, only the journal may know of an error.
- */
-static struct err *check_mirror(const char *device, const char *fs_type)
-{
-	if (strncmp(fs_type, "ext", 3) != 0) /* XFS records no errors. */
-		return NULL;
-	TRY(require_no_recorded_error(device));
-	TRY(replay_journal(device, fs_type));
-	return require_no_recorded_error(device);
-}
-
 static struct err *repair_device(const char *device, struct buf *corrections)
 {
 	const char *const fsck[] = { "fsck", "-a", device, NULL };
@@ -169,8 +131,6 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 			       BYTES_ARGS(out));
 	if (read_only)
 		return NULL;
-	if (format.is_mirrored)
-		return check_mirror(device, fs_type);
 	return repair_device(device, format.corrections);
 }
 

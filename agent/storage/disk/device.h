@@ -16,13 +16,9 @@ struct disk_format {
 	int64_t zero_bytes;
 	/* ext4 gets its bitmaps and inodes every 32 GiB instead of every 2 GiB, and no orphan file. */
 	bool is_compact;
-	bool is_mirrored; /* Nothing is repaired, and a file system with errors is CORRUPT. */
 	struct buf *corrections; /* Gets what fsck has changed; NULL = the log does. */
 };
 #define DISK_FORMAT_USUAL ((struct disk_format){ DISK_ZERO_BYTES })
-
-#define EXT4_STATE_AT   1082 /* s_state */
-#define EXT4_HAS_ERRORS 2
 
 /*
  * Mounts the device at a directory, which is created; an existing mount stays. A device that has no

@@ -90,7 +90,6 @@ static void continue_call(struct driver_call *c)
 	}
 	c->state = CALL_RUNS;
 	c->request->is_blank = v->record.is_blank;
-	c->request->is_checked = v->memory.check.state == CHECK_PASSED;
 	c->request->is_filled = v->record.data_s != 0;
 	p->done = on_job;
 	p->data = v;

@@ -11,6 +11,8 @@
 #define LABEL          "Tripod copy 1\n"
 #define EMPTY_MARK     "Tripod empty\n"
 #define LABEL_BYTES_AT 16
+#define LABEL_ID_AT    24
+#define STAMP_MARK_AT  16
 #define CLEAR_AFTER_S  10 /* Setting a bit costs a flush of all copies. */
 #define LIST_BYTES     4000
 
@@ -46,6 +48,21 @@ int64_t layout_read_label(const uint8_t block[LAYOUT_BLOCK])
 		       : 0;
 }
 
+void layout_add_checksums_id(uint8_t label[LAYOUT_BLOCK], uint64_t id)
+{
+	const uint64_t stored = htole64(id);
+
+	memcpy(label + LABEL_ID_AT, &stored, sizeof(stored));
+}
+
+uint64_t layout_read_checksums_id(const uint8_t label[LAYOUT_BLOCK])
+{
+	uint64_t stored;
+
+	memcpy(&stored, label + LABEL_ID_AT, sizeof(stored));
+	return le64toh(stored);
+}
+
 void layout_write_stamp(uint8_t block[LAYOUT_BLOCK], struct layout_stamp stamp)
 {
 	const uint64_t stored[] = { htole64(stamp.number), htole64(stamp.oldest) };
@@ -60,6 +77,20 @@ struct layout_stamp layout_read_stamp(const uint8_t block[LAYOUT_BLOCK])
 
 	memcpy(stored, block, sizeof(stored));
 	return (struct layout_stamp){ le64toh(stored[0]), le64toh(stored[1]) };
+}
+
+void layout_mark_checksummed(uint8_t stamp[LAYOUT_BLOCK])
+{
+	memset(stamp + STAMP_MARK_AT, 0xff, sizeof(uint64_t));
+}
+
+/* By the majority of its bits, so that a wrong one changes nothing. */
+bool layout_is_checksummed(const uint8_t stamp[LAYOUT_BLOCK])
+{
+	uint64_t stored;
+
+	memcpy(&stored, stamp + STAMP_MARK_AT, sizeof(stored));
+	return __builtin_popcountll(stored) > 32;
 }
 
 bool layout_bitmaps_suffice(struct layout_stamp current, struct layout_stamp stale)

@@ -2,8 +2,10 @@
 /*
  * The format of a copy, in a file or logical volume. Numbers are little-endian. Pure.
  *
- *   0        label: "Tripod copy 1\n", and at byte 16 the size of the data. Written by the holder
- *   4 KiB    stamp: the two numbers of struct layout_stamp. Written by the writer
+ *   0        label: "Tripod copy 1\n", at byte 16 the size of the data, and then the ID of its
+ *            checksums (checksum_layout.h) or 0. Written by the holder
+ *   4 KiB    stamp: the two numbers of struct layout_stamp, and then eight bytes of 0xff
+ *            while the checksums are kept up to date. Written by the writer
  *   64 KiB   md's write-intent bitmap: its superblock, then one bit for each chunk. A later copy
  *            has "Tripod empty\n" instead of the superblock until it first joins an array
  *   256 KiB  data map: three numbers (CRC-32C of its bits, request, `oldest` of the stamp), and from
@@ -27,6 +29,8 @@
 
 void layout_write_label(uint8_t block[LAYOUT_BLOCK], int64_t bytes);
 int64_t layout_read_label(const uint8_t block[LAYOUT_BLOCK]); /* 0: it is no label. */
+void layout_add_checksums_id(uint8_t label[LAYOUT_BLOCK], uint64_t id);
+uint64_t layout_read_checksums_id(const uint8_t label[LAYOUT_BLOCK]);
 
 /* By this the copies themselves expose a record that has gone back in time. */
 struct layout_stamp {
@@ -35,6 +39,9 @@ struct layout_stamp {
 };
 void layout_write_stamp(uint8_t block[LAYOUT_BLOCK], struct layout_stamp stamp);
 struct layout_stamp layout_read_stamp(const uint8_t block[LAYOUT_BLOCK]);
+/* Each writer stamps before its pods write, so one that keeps no checksums erases this mark. */
+void layout_mark_checksummed(uint8_t stamp[LAYOUT_BLOCK]);
+bool layout_is_checksummed(const uint8_t stamp[LAYOUT_BLOCK]);
 /* False: the copies may also differ in chunks that neither bitmap has set. */
 bool layout_bitmaps_suffice(struct layout_stamp current, struct layout_stamp stale);
 

@@ -2,7 +2,9 @@
 noinst_LIBRARIES += agent/storage/replicated/libreplicated.a
 agent_storage_replicated_libreplicated_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 agent_storage_replicated_libreplicated_a_SOURCES = \
-	agent/storage/replicated/check_step.c \
+	agent/storage/replicated/checksum_layout.c \
+	agent/storage/replicated/checksum_layout.h \
+	agent/storage/replicated/checksum_step.c \
 	agent/storage/replicated/driver.c \
 	agent/storage/replicated/filter.c \
 	agent/storage/replicated/filter_rules.c \
@@ -10,13 +12,14 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/host.c \
 	agent/storage/replicated/kernel/array.c \
 	agent/storage/replicated/kernel/blocks.c \
-	agent/storage/replicated/kernel/check.c \
+	agent/storage/replicated/kernel/checksum_file.c \
+	agent/storage/replicated/kernel/compare.c \
 	agent/storage/replicated/kernel/data_map.c \
 	agent/storage/replicated/kernel/devices.c \
 	agent/storage/replicated/kernel/fabric.c \
-	agent/storage/replicated/kernel/file_system_adapter.c \
 	agent/storage/replicated/kernel/fill.c \
 	agent/storage/replicated/kernel/gate.c \
+	agent/storage/replicated/kernel/integrity.c \
 	agent/storage/replicated/kernel/jobs.c \
 	agent/storage/replicated/kernel/kernel.h \
 	agent/storage/replicated/kernel/mapper.c \
@@ -46,8 +49,8 @@ $(agent_storage_replicated_libreplicated_a_OBJECTS): proto/out/k8s.stamp | $(pb_
 
 check_PROGRAMS += tests/unit/replicated/check-replicated
 tests_unit_replicated_check_replicated_SOURCES = \
+	tests/unit/replicated/checksums.c \
 	tests/unit/replicated/data.c \
-	tests/unit/replicated/file_systems.c \
 	tests/unit/replicated/formats.c \
 	tests/unit/replicated/model.c \
 	tests/unit/replicated/model.h \

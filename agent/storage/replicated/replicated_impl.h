@@ -45,7 +45,8 @@ struct replicated_volume {
 	struct job_process lanes[LANES];
 	struct loop_timer tick;
 	/* Of the last step. */
-	bool has_devices;     /* An array, a gate or an export. */
+	bool has_devices; /* An array, a gate or an export. */
+	bool is_recalculating;
 	int64_t usable_bytes; /* 0: the array cannot be mounted. */
 	size_t driver_calls;
 };

@@ -14,18 +14,18 @@
 
 #include "base/backoff.h"
 
-#define RETRY_MS      250
-#define RETRY_MS_MAX  10000
-#define REFILL_MS_MAX 300000 /* Each attempt slows the source down. */
-#define LINGER_MS     10000
-#define RESCAN_MS     60000  /* A disk may spend seconds on each attempt at a bad block. */
-#define RECHECK_MS    300000 /* No request fails if a copy is unused, or deleted while open. */
+#define RETRY_MS          250
+#define RETRY_MS_MAX      10000
+#define SLOW_RETRY_MS_MAX 300000
+#define LINGER_MS         10000
+#define RESCAN_MS         60000  /* A disk may spend seconds on each attempt at a bad block. */
+#define RECHECK_MS        300000 /* No request fails if a copy is unused, or deleted while open. */
 
 enum lane job_lane(enum job_type type)
 {
 	if (type <= JOB_DELETE)
 		return LANE_STORAGE;
-	if (type == JOB_EXPORT)
+	if (type <= JOB_EXPORT)
 		return LANE_EXPORT;
 	if (type <= JOB_STOP)
 		return LANE_ARRAY;
@@ -35,8 +35,8 @@ enum lane job_lane(enum job_type type)
 		return LANE_TOP;
 	if (type == JOB_MAP)
 		return LANE_MAP;
-	if (type == JOB_CHECK)
-		return LANE_CHECK;
+	if (type == JOB_COMPARE)
+		return LANE_COMPARE;
 	return type == JOB_EJECT ? LANE_EJECT : LANE_MOUNT;
 }
 
@@ -98,6 +98,17 @@ bool turn_serves_itself(const struct volume_turn *t, int64_t session)
 	       (exported == session || (exported == 0 && t->memory->own_session == session));
 }
 
+static struct volume_job plan_export(const struct volume_view *v, enum job_type type,
+				     const struct volume_copy *c, int64_t session)
+{
+	struct volume_job job = { type, .session = session, .number = c->number,
+				  .port = (uint16_t)c->port };
+
+	if (strcmp(v->record->writer, v->node) != 0)
+		ip_parse(BYTES_STR(c->address), &job.address);
+	return job;
+}
+
 /*
  * Returns true if the copy is exported for this session only, or with 0 not at all. The export for
  * this node's own array is made here too, so that no job of the array waits for a stalled disk.
@@ -114,12 +125,8 @@ static bool keep_export(const struct volume_turn *t, const struct volume_copy *c
 		return is_idle(t, LANE_EXPORT);
 	if (has_gate(v->facts, v->facts->exported_session))
 		return false;
-	if (session != 0 && v->is_filtered && (is_own || has_no_array(t))) {
-		job = (struct volume_job){ JOB_EXPORT, .session = session, .number = c->number,
-					   .port = (uint16_t)c->port };
-		if (!is_own)
-			ip_parse(BYTES_STR(c->address), &job.address);
-	}
+	if (session != 0 && v->is_filtered && (is_own || has_no_array(t)))
+		job = plan_export(v, JOB_EXPORT, c, session);
 	if (job.session != 0 || v->facts->exported_session != 0)
 		turn_start_job(t, job);
 	return false;
@@ -150,6 +157,12 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 		m->problems[LANE_EXPORT][0] = '\0';
 		if (is_offered && m->prepared_number == c->number && m->prepared_bytes > 0)
 			c->served_session = stored->session;
+		/* The export may be older than the file of checksums. */
+		if (c->served_session == stored->session &&
+		    v->facts->exported_session == stored->session && !v->facts->exports_checksums &&
+		    is_idle(t, LANE_STORAGE))
+			turn_start_job(
+				t, plan_export(v, JOB_EXPORT_CHECKSUMS, stored, stored->session));
 	}
 	c->address = address;
 	if (c->port == 0)
@@ -207,8 +220,7 @@ static void holder_step(const struct volume_turn *t)
 	if (stored != NULL && stored->state != COPY_REMOVED) {
 		hold_copy(t, stored, c);
 		report_stamp(t, stored, c);
-		if (stored->state == COPY_CURRENT && !t->view->record->is_suspect &&
-		    delete_data(t, stored->predecessor))
+		if (stored->state == COPY_CURRENT && delete_data(t, stored->predecessor))
 			c->predecessor = 0;
 		return;
 	}
@@ -239,8 +251,6 @@ bool volume_request_mount(struct volume_memory *m, const struct replicated_recor
 {
 	if ((r->repair[0] != '\0' || r->source[0] != '\0') && type != JOB_UNMOUNT)
 		return false;
-	if (type == JOB_STAGE)
-		return !volume_is_undecided(r);
 	if (type != JOB_PUBLISH)
 		return true;
 	m->is_requested = true;
@@ -252,12 +262,15 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 {
 	struct job_retry *retry = &m->retries[job->type];
 	const enum lane lane = job_lane(job->type);
-	const uint64_t delay_max_ms = job->type == JOB_FILL ? REFILL_MS_MAX : RETRY_MS_MAX;
+	/* The volume works without these, and their obstacles last. */
+	const bool is_optional =
+		job->type == JOB_ADD_CHECKSUMS || job->type == JOB_EXPORT_CHECKSUMS;
+	/* Each attempt at a fill slows the source down. */
+	const uint64_t delay_max_ms =
+		is_optional || job->type == JOB_FILL ? SLOW_RETRY_MS_MAX : RETRY_MS_MAX;
 
-	if (m->writer != WRITER_STOPPING)
-		check_job_ended(&m->check, job, result, now_ms);
 	/* Devices are often busy for a moment, so users only learn of a second failure. */
-	if (lane <= LANE_ARRAY && (result->error == NULL || retry->delay_ms > 0))
+	if (lane <= LANE_ARRAY && !is_optional && (result->error == NULL || retry->delay_ms > 0))
 		snprintf(m->problems[lane], sizeof(m->problems[lane]), "%s", result->error ?: "");
 	if ((job->type == JOB_STAGE || job->type == JOB_FILL) &&
 	    (result->error == NULL || retry->delay_ms > 0))
@@ -300,7 +313,11 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 	} else if (job->type == JOB_FLUSH) {
 		m->flushed = job->members;
 		m->flushed_slots = job->slots;
-	} else if (job->type == JOB_COMPARE && m->writer == WRITER_WORKING) {
-		m->writer = WRITER_COMPARING;
+	} else if (job->type == JOB_ADD_CHECKSUMS) {
+		m->checksums.added_session = job->session;
+		m->flushed_slots = 0; /* The next stamp declares them as valid. */
+	} else if (job->type == JOB_COMPARE) {
+		m->compared = job->members;
+		m->differing_bytes = result->bytes;
 	}
 }

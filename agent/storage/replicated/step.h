@@ -34,7 +34,9 @@ struct gate_facts {
 	int64_t pending[DIRECTIONS], completed[DIRECTIONS]; /* Requests. */
 	bool is_connected; /* The copy's machine answers, whatever its disk does. */
 	bool is_loop;      /* By nvme-loop or a loop device, whose requests cannot be aborted. */
-	int64_t slot;      /* Of a member in sync. */
+	bool has_checksums;
+	bool is_recalculating; /* The kernel computes outdated checksums, and verifies only some reads. */
+	int64_t bad_reads; /* Grows whenever a read finds a bad block. */
 };
 
 enum array_state {
@@ -44,20 +46,18 @@ enum array_state {
 	ARRAY_FROZEN,     /* Its members are being changed. */
 	ARRAY_RESYNCING,  /* It makes the current copies equal where writes were interrupted. */
 	ARRAY_RECOVERING, /* It copies to a stale one. */
-	ARRAY_COMPARING,
 };
 
 #define EXPORT_BROKEN (-1)
 struct volume_facts {
 	int64_t exported_session; /* 0 = none. EXPORT_BROKEN: incomplete, or at another address. */
+	bool exports_checksums;
 	enum array_state array;
 	bool is_write_pending; /* The array waits for the keeper of its metadata. */
-	int64_t bytes, slots, percent, differing_bytes;
+	int64_t bytes, slots, percent;
 	bool awaits_scan; /* The array copies only as far as JOB_SCAN has read. */
 	int64_t scanned_ahead_bytes;
 	bool is_top_outdated; /* JOB_UPDATE_TOP has something to do. */
-	bool is_mounted;      /* As a file system. */
-	int64_t errors;       /* That a mounted ext4 has recorded. */
 	size_t gate_count;
 	struct gate_facts gates[REPLICATED_COPIES_MAX];
 };
@@ -65,6 +65,14 @@ struct volume_facts {
 static inline bool facts_have_devices(const struct volume_facts *f)
 {
 	return f->array != ARRAY_ABSENT || f->gate_count > 0;
+}
+
+static inline bool facts_are_recalculating(const struct volume_facts *f)
+{
+	for (size_t i = 0; i < f->gate_count; i++)
+		if (f->gates[i].is_recalculating)
+			return true;
+	return false;
 }
 
 /* ---- jobs ---- */
@@ -79,7 +87,7 @@ enum lane {
 	LANE_ABORT,
 	LANE_TOP,
 	LANE_MAP,
-	LANE_CHECK,
+	LANE_COMPARE,
 	LANES
 };
 
@@ -91,6 +99,7 @@ enum job_type {
 	JOB_STAMP,   /* Reads the stamp of the copy `number`. */
 	JOB_DELETE,
 	/* LANE_EXPORT */
+	JOB_EXPORT_CHECKSUMS, /* Adds them to the export for `session`. */
 	JOB_EXPORT, /* Ends all exports, then exports the copy for `session` unless that is 0. */
 	/* LANE_ARRAY */
 	JOB_CONNECT,  /* Makes the gate of `session`. */
@@ -98,8 +107,8 @@ enum job_type {
 	JOB_ARRANGE,  /* Removes other gates than `members`, sets slots and size, adds `members`. */
 	JOB_FLUSH,    /* Makes `members` durable, and stamps them for an array of `slots`. */
 	JOB_SCAN,     /* Reads what the array copies next, and then lets it copy that. */
-	JOB_COMPARE,
-	JOB_STOP, /* Unmounts, and removes array and gates. */
+	JOB_ADD_CHECKSUMS, /* Puts a checksum layer below the gate of `session`. */
+	JOB_STOP,          /* Unmounts, and removes array and gates. */
 	/* LANE_EJECT */
 	JOB_EJECT, /* Tells the array that `members` are faulty, and that this is recorded. */
 	/* LANE_MOUNT */
@@ -107,7 +116,6 @@ enum job_type {
 	JOB_PUBLISH,
 	JOB_UNMOUNT,
 	JOB_EXPAND,
-	JOB_PROBE,  /* Looks for errors of XFS in the kernel's log. */
 	JOB_REPAIR, /* Overwrites unreadable blocks, and repairs the file system. */
 	JOB_FILL,   /* Writes the data of a snapshot of the source to the array. */
 	/* LANE_ABORT */
@@ -116,8 +124,8 @@ enum job_type {
 	JOB_UPDATE_TOP, /* Adapts the top device to the array and its snapshots, and resumes it. */
 	/* LANE_MAP */
 	JOB_MAP, /* Writes the data map of the copy `number` for `map_request`. */
-	/* LANE_CHECK */
-	JOB_CHECK, /* Judges the file system in the copy of `session`, and changes nothing. */
+	/* LANE_COMPARE */
+	JOB_COMPARE, /* Reads `members`, and rewrites their bad blocks. */
 	JOB_TYPES
 };
 
@@ -147,17 +155,15 @@ struct volume_job {
 	struct session_set
 		mapped;        /* These get only the chunks of the data map, if they are empty. */
 	int64_t local_session; /* The member that serves reads; 0 = all do. */
-	int64_t round;         /* As in struct check_memory. */
-	bool reads_array;      /* JOB_CHECK may use a snapshot, since this copy serves all reads. */
+	bool skips_checksums;
 };
 
 struct job_result {
 	const char *error; /* NULL = success. */
 	/*
 	 * Also after an error. JOB_PREPARE: the size, 0 or COPY_BYTES_LOST. JOB_SCAN: the end of an
-	 * unreadable block, or 0. JOB_FILL: the Unix time of the snapshot. JOB_CHECK: the verdict.
-	 * JOB_STAMP: as in the record.
-	 * JOB_STAGE, JOB_UNMOUNT and JOB_PROBE: VERDICT_DAMAGED if the file system seems damaged.
+	 * unreadable block, or 0. JOB_FILL: the Unix time of the snapshot. JOB_STAMP: as in the record.
+	 * JOB_COMPARE: the size of the blocks that differ, or that no member can read.
 	 */
 	int64_t bytes;
 	const char *warning; /* NULL = none. JOB_REPAIR: what it has done. */
@@ -175,25 +181,17 @@ struct gate_progress {
 	uint64_t since_ms[DIRECTIONS];
 };
 
-struct check_result {
-	int64_t session; /* 0 = unused */
-	enum copy_verdict verdict;
-	int failures;
-	uint64_t ended_ms;
-};
-
-struct check_memory {
-	enum {
-		CHECK_CALM,
-		CHECK_ALARMED, /* The file system has shown errors, or a copy is damaged. */
-		CHECK_PASSED,  /* Since then all copies have passed, so a mount may run fsck. */
-	} state;
-	int64_t round; /* Results of earlier rounds do not count. */
-	struct check_result results[REPLICATED_COPIES_MAX];
-	int64_t seen_errors;
-	uint64_t quiet_until_ms; /* Further errors of a mounted file system wait so long. */
-	uint64_t probe_ms;       /* Of the next JOB_PROBE; 0 = nothing is mounted. */
-	bool is_repaired;        /* In this round. */
+struct checksum_memory {
+	/* In the order of facts->gates. */
+	struct gate_damage {
+		int64_t session, bad_reads;
+		int64_t found_s; /* When bad_reads last grew; 0 = it has not. */
+	} damage[REPLICATED_COPIES_MAX];
+	bool is_comparison_due; /* Until the record says so. */
+	bool is_avoided;       /* The last copy has failed while its checksums were recalculated. */
+	int64_t added_session; /* Of the last JOB_ADD_CHECKSUMS that has succeeded. */
+	size_t turn;
+	uint64_t report_ms; /* The record gets no news before this time. */
 };
 
 /* Zeroed at first. */
@@ -203,7 +201,7 @@ struct volume_memory {
 	int64_t stamp;        /* Of a JOB_STAMP, until a record has it; 0 = none. */
 	uint64_t shutdown_ms; /* Since when the machine shuts down; 0 = not. */
 	int64_t taken_epoch;  /* This agent has asked for it, and not stopped its array since. */
-	enum { WRITER_WORKING, WRITER_COMPARING, WRITER_STOPPING } writer;
+	enum { WRITER_WORKING, WRITER_STOPPING } writer;
 	uint64_t awaiting_ms; /* Since when an assembly waits for further copies; 0 = not. */
 	int64_t own_session; /* JOB_EXPORT has ended for this node's array, perhaps without export. */
 	struct gate_progress progress[REPLICATED_COPIES_MAX]; /* In the order of facts->gates. */
@@ -220,7 +218,10 @@ struct volume_memory {
 	int64_t map_answer;             /* The request of the last JOB_MAP that has ended. */
 	uint64_t map_ms;                /* Since when this writer waits for a data map; 0 = not. */
 	int64_t filled_epoch, filled_s; /* Of the last JOB_FILL that has succeeded. */
-	struct check_memory check;
+	/* The result of a JOB_COMPARE, until the record has it. No members = none. */
+	struct session_set compared;
+	int64_t differing_bytes;
+	struct checksum_memory checksums;
 };
 
 struct volume_view {
@@ -256,14 +257,12 @@ struct volume_effects {
 void volume_step(const struct volume_view *v, struct volume_memory *m, struct volume_effects *ret);
 void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		      const struct job_result *result, uint64_t now_ms);
-/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank, unfilled, to be repaired or undecided. */
+/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank, unfilled or to be repaired. */
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type);
-/* A read could come from a bad copy, and be written back to a good one. */
-bool volume_is_undecided(const struct replicated_record *r);
 enum lane job_lane(enum job_type type);
 
-/* ---- between step.c, writer_step.c and check_step.c ---- */
+/* ---- between step.c, writer_step.c and checksum_step.c ---- */
 
 struct volume_turn {
 	const struct volume_view *view;
@@ -277,23 +276,16 @@ bool turn_serves_itself(const struct volume_turn *t, int64_t session);
 void writer_step(const struct volume_turn *t);
 /* A current copy that gets every write. */
 bool writer_has_source(const struct volume_view *v, const struct volume_copy *c);
-int64_t writer_slot_of(const struct volume_view *v, const struct volume_copy *source);
+const struct gate_facts *writer_gate_of(const struct volume_view *v, const struct volume_copy *c);
+/* Sets what a job needs to reach this copy. False: its address is invalid. */
+bool writer_address_job(const struct volume_view *v, const struct volume_copy *c,
+			struct volume_job *job);
 
-void check_step(const struct volume_turn *t, bool is_overwrite_due);
-void check_report(const struct volume_turn *t);
-void check_end_epoch(const struct volume_turn *t);
-void check_begin_round(struct check_memory *m);
-void check_job_ended(struct check_memory *m, const struct volume_job *job,
-		     const struct job_result *result, uint64_t now_ms);
-bool check_allows_assembly(const struct volume_turn *t);
-bool check_allows_absence(const struct volume_turn *t); /* Of a current copy, at the assembly. */
-bool check_allows_resync(const struct volume_turn *t);
-/* Even an empty copy waits for a check, since any other may be deleted in its favour once it is stale. */
-bool check_precedes_join(const struct replicated_record *r);
-bool check_allows_join(const struct volume_turn *t, const struct volume_copy *c);
-bool check_allows_retirement(const struct volume_turn *t, const struct volume_copy *c);
-/* If not, *ret_refusal is the reason, or NULL while that is open. */
-bool check_allows_repair(const struct volume_turn *t, const char **ret_refusal);
-bool check_demands_remount(const struct volume_turn *t);
+void checksums_watch(const struct volume_turn *t);
+/* For an array that has nothing else to do. True: this is not done, and worth waiting for. */
+bool checksums_add(const struct volume_turn *t);
+bool checksums_allow_assembly(const struct volume_turn *t);
+bool checksums_allow_join(const struct volume_turn *t);
+void checksums_note_loss(const struct volume_turn *t); /* Of all copies. */
 
 #endif

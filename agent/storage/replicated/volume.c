@@ -25,7 +25,6 @@
 #define CALL_RETRY_MS     100
 #define CALL_RETRY_MS_MAX 2000
 #define PREPARING_MAX     8
-#define CHECKS_MAX        4
 #define FILLS_MAX         2 /* From one source, whose writes each snapshot multiplies. */
 
 static uint64_t now_ms(const struct replicated_volume *v)
@@ -143,8 +142,7 @@ static const struct replicated_volume *find_source(const struct replicated_volum
 	size_t fills = 0;
 
 	if (source == NULL || source->usable_bytes == 0 || source->record.source[0] != '\0' ||
-	    source->record.repair[0] != '\0' || volume_is_undecided(&source->record) ||
-	    source->lanes[LANE_MOUNT].state != PROCESS_IDLE)
+	    source->record.repair[0] != '\0' || source->lanes[LANE_MOUNT].state != PROCESS_IDLE)
 		return NULL;
 	MAP_FOR(const struct replicated_volume, other, &v->all->volumes)
 		fills += runs_job(other, JOB_FILL) &&
@@ -186,6 +184,7 @@ static void on_job(struct job_process *p, const struct job_result *result)
 	struct replicated_volume *v = p->data;
 
 	end_job(v, &p->job, result);
+	v->is_recalculating |= p->job.type == JOB_ADD_CHECKSUMS;
 	if (job_lane(p->job.type) == LANE_STORAGE) {
 		v->all->preparing--;
 		replicated_space_changed(v->all);
@@ -193,24 +192,19 @@ static void on_job(struct job_process *p, const struct job_result *result)
 	replicated_volume_wake(v);
 }
 
-/*
- * When a node returns, all its copies are to catch up, and each check needs memory and disk space.
- * Disputed volumes have turns of their own, since their mounts wait.
- */
-static bool may_check(const struct replicated_volume *v)
+/* After an upgrade all volumes get checksums, for which the kernel reads them as fast as it can. */
+static bool may_add_checksums(const struct replicated_volume *v)
 {
-	size_t checks = 0;
-
 	MAP_FOR(const struct replicated_volume, other, &v->all->volumes)
-		checks += runs_job(other, JOB_CHECK) && replicated_is_disputed(&other->record) ==
-								replicated_is_disputed(&v->record);
-	return checks < CHECKS_MAX;
+		if (other != v && (other->is_recalculating || runs_job(other, JOB_ADD_CHECKSUMS)))
+			return false;
+	return true;
 }
 
 /* Without the routes of WireGuard, a connection to such an address would take the default route. */
 static struct err *check_route(const struct replicated_volume *v, const struct volume_job *job)
 {
-	if (job->type != JOB_CONNECT || job->address.len == 0 ||
+	if ((job->type != JOB_CONNECT && job->type != JOB_ADD_CHECKSUMS) || job->address.len == 0 ||
 	    wireguard_guards_copies(v->all->config.wireguard))
 		return NULL;
 	COPIES_FOR(c, &v->record)
@@ -228,14 +222,12 @@ static void start_job(struct replicated_volume *v, const struct volume_job *job)
 	scoped_err struct err *e = NULL;
 
 	if ((lane == LANE_STORAGE && v->all->preparing >= PREPARING_MAX) ||
-	    (lane == LANE_CHECK && !may_check(v)))
+	    (job->type == JOB_ADD_CHECKSUMS && !may_add_checksums(v)))
 		return;
 	snprintf(request->uid, sizeof(request->uid), "%.*s",
 		 BYTES_ARGS(metadata_uid_bytes(&v->object)));
 	if (job->type == JOB_REPAIR && strcmp(v->record.repair, REPAIR_BLOCK) != 0)
 		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.repair);
-	if (job->type == JOB_CHECK)
-		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.content);
 	if (job->type == JOB_FILL)
 		describe_source(find_source(v), request);
 	v->lanes[lane].done = on_job;
@@ -278,8 +270,7 @@ static const char *explain_kill(const struct replicated_volume *v)
 		return "shuts down";
 	if (strcmp(v->record.writer, v->all->config.keys->name) != 0)
 		return "is no longer its writer";
-	return v->record.is_suspect ? "has read from a damaged copy"
-				    : "has lost all current copies of it";
+	return "has lost all current copies of it";
 }
 
 static struct err *apply_effects(struct replicated_volume *v, const struct kernel_volume *k,
@@ -316,7 +307,7 @@ static uint64_t next_tick_ms(const struct replicated_volume *v, const struct vol
 	uint64_t ms = has_array || is_wanted ? WRITER_TICK_MS : HOLDER_TICK_MS;
 
 	for (size_t i = 0; i < LANES; i++)
-		if (view->is_busy[i] || effects->jobs[i].type != JOB_NONE)
+		if ((view->is_busy[i] && i != LANE_COMPARE) || effects->jobs[i].type != JOB_NONE)
 			return BUSY_TICK_MS;
 	if (!view->may_write || view->is_shutting_down || v->driver_calls > 0 ||
 	    (has_array && !is_wanted))
@@ -380,6 +371,8 @@ static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 		view.is_busy[LANE_EXPORT]
 			? EXPORT_BROKEN
 			: fabric_exported(&k, view.copy_address ?: r->address, v->port);
+	facts.exports_checksums = facts.exported_session > 0 && fabric_exports_checksums(&k);
+	v->is_recalculating = facts_are_recalculating(&facts);
 	volume_step(&view, &v->memory, &effects);
 	v->has_devices = facts_have_devices(&facts) || facts.exported_session != 0 ||
 			 view.is_busy[LANE_ARRAY] || view.is_busy[LANE_EXPORT];

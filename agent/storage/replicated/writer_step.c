@@ -40,7 +40,12 @@ static bool is_running(const struct volume_facts *f)
 	return f->array >= ARRAY_IDLE;
 }
 
-static const struct gate_facts *gate_of(const struct volume_view *v, const struct volume_copy *c)
+static bool is_unfilled(const struct replicated_record *r)
+{
+	return r->source[0] != '\0' && r->filled_s == 0;
+}
+
+const struct gate_facts *writer_gate_of(const struct volume_view *v, const struct volume_copy *c)
 {
 	for (size_t i = 0; c->state != COPY_REMOVED && i < v->facts->gate_count; i++)
 		if (v->facts->gates[i].session == c->session)
@@ -51,7 +56,7 @@ static const struct gate_facts *gate_of(const struct volume_view *v, const struc
 static bool is_recorded(const struct volume_view *v, const struct gate_facts *g)
 {
 	COPIES_FOR(c, v->record)
-		if (gate_of(v, c) == g)
+		if (writer_gate_of(v, c) == g)
 			return true;
 	return false;
 }
@@ -63,18 +68,19 @@ static bool works(const struct gate_facts *g)
 
 bool writer_has_source(const struct volume_view *v, const struct volume_copy *c)
 {
-	const struct gate_facts *g = gate_of(v, c);
+	const struct gate_facts *g = writer_gate_of(v, c);
 
 	return c->state == COPY_CURRENT && works(g) &&
 	       (is_running(v->facts) ? g->member == MEMBER_IN_SYNC : c->bytes > 0);
 }
 
-int64_t writer_slot_of(const struct volume_view *v, const struct volume_copy *source)
+bool writer_address_job(const struct volume_view *v, const struct volume_copy *c,
+			struct volume_job *job)
 {
-	const struct gate_facts *g = gate_of(v, source);
-
-	ASSERT(g != NULL);
-	return g->slot;
+	job->session = c->session;
+	job->number = c->number;
+	job->port = (uint16_t)c->port;
+	return strcmp(c->node, v->node) == 0 || ip_parse(BYTES_STR(c->address), &job->address);
 }
 
 static size_t count_sources(const struct volume_view *v, bool with_retiring)
@@ -125,7 +131,7 @@ static bool is_stalled(const struct volume_turn *t, const struct gate_facts *g)
 		return false;
 	COPIES_FOR(c, t->view->record)
 		if (writer_has_source(t->view, c) &&
-		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+		    !has_waited(t, writer_gate_of(t->view, c), STALL_MS / 2))
 			return true;
 	return false;
 }
@@ -243,7 +249,6 @@ static void take_or_release(const struct volume_turn *t)
 	t->memory->awaiting_ms = 0;
 	t->memory->flushed.count = 0;
 	t->memory->filled_epoch = 0;
-	check_end_epoch(t);
 	t->memory->mount_problem[0] = '\0';
 	if (is_writer && !is_wanted(v)) {
 		next->writer = next->writer_address = next->writer_problem = "";
@@ -270,7 +275,7 @@ static bool has_staying_source(const struct volume_turn *t)
 {
 	COPIES_FOR(c, t->view->record)
 		if (writer_has_source(t->view, c) && !c->is_retiring &&
-		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+		    !has_waited(t, writer_gate_of(t->view, c), STALL_MS / 2))
 			return true;
 	return false;
 }
@@ -289,11 +294,12 @@ static bool is_to_be_reconnected(const struct volume_turn *t, const struct gate_
 	const struct volume_view *v = t->view;
 
 	if (g == NULL || !is_outdated(t, g) || v->facts->array != ARRAY_IDLE ||
-	    v->record->count < 2 || replicated_is_disputed(v->record) || v->facts->errors > 0)
+	    v->record->count < 2 || replicated_is_disputed(v->record) ||
+	    facts_are_recalculating(v->facts))
 		return false;
 	COPIES_FOR(c, v->record)
 		if (!writer_has_source(v, c) || c->is_retiring || c->is_away ||
-		    c->problem[0] != '\0' || has_waited(t, gate_of(v, c), ABORT_MS))
+		    c->problem[0] != '\0' || has_waited(t, writer_gate_of(v, c), ABORT_MS))
 			return false;
 	return true;
 }
@@ -301,18 +307,16 @@ static bool is_to_be_reconnected(const struct volume_turn *t, const struct gate_
 static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_copy *c)
 {
 	const struct volume_view *v = t->view;
-	const struct gate_facts *g = gate_of(v, c);
+	const struct gate_facts *g = writer_gate_of(v, c);
 
 	if (is_stalled(t, g) || is_to_be_reconnected(t, g))
 		return true;
 	if (c->state != COPY_CURRENT)
 		return g != NULL ? !works(g) : c->state == COPY_SYNCING;
-	if (c->is_retiring && has_staying_source(t) && check_allows_retirement(t, c))
+	if (c->is_retiring && has_staying_source(t))
 		return true;
 	if (g != NULL || is_running(v->facts))
 		return !writer_has_source(v, c);
-	if (!check_allows_absence(t))
-		return false;
 	if (c->is_away || c->bytes < 0 || strcmp(c->problem, COPY_SHUTS_DOWN) == 0)
 		return true;
 	return v->now_ms >= t->memory->awaiting_ms + AWAIT_COPIES_MS &&
@@ -341,8 +345,7 @@ static void count_fault(const struct volume_turn *t, const struct gate_facts *g,
 	is_bad_block = has_disk_error(g);
 	if (!is_bad_block && is_stalled(t, g)) {
 		c->stalls = min(c->stalls + 1, COPY_FAULTS_COUNTED);
-		is_bad_block =
-			c->stalls >= COPY_STALLS_MAX && t->view->facts->array == ARRAY_COMPARING;
+		is_bad_block = c->stalls >= COPY_STALLS_MAX && t->view->is_busy[LANE_COMPARE];
 	}
 	if (is_bad_block) {
 		c->errors = min(c->errors + 1, COPY_FAULTS_COUNTED);
@@ -358,7 +361,7 @@ static void record_copies(const struct volume_turn *t)
 
 	for (size_t i = 0; i < next->count; i++) {
 		const struct volume_copy *stored = &v->record->copies[i];
-		const struct gate_facts *g = gate_of(v, stored);
+		const struct gate_facts *g = writer_gate_of(v, stored);
 		struct volume_copy *c = &next->copies[i];
 
 		if (works(g))
@@ -413,7 +416,7 @@ static void request_map(const struct volume_turn *t)
 	next->map_request = 0;
 	t->memory->map_ms = t->memory->map_ms ?: t->view->now_ms;
 	COPIES_FOR(c, r) {
-		if (!needs_map(c) || gate_of(t->view, c) != NULL)
+		if (!needs_map(c) || writer_gate_of(t->view, c) != NULL)
 			continue;
 		if (!is_map_requested(r, c)) {
 			next->map_request = ++next->counter;
@@ -459,27 +462,16 @@ static bool is_reachable(const struct volume_view *v, const struct volume_copy *
 	return c->served_session == c->session && c->bytes >= max(v->facts->bytes, 1);
 }
 
-static bool is_resync_held(const struct volume_facts *f)
+/* While copies differ, nothing overwrites one side of that difference. */
+static bool may_overwrite(const struct replicated_record *r, const struct volume_copy *c)
 {
-	return f->array == ARRAY_RESYNCING && f->awaits_scan;
+	return !replicated_is_disputed(r) || replicated_may_lose(r, c);
 }
 
-/* Some data is about to be replaced by that of the sources. */
-static bool is_overwrite_due(const struct volume_view *v)
+static bool is_resync_held(const struct volume_view *v)
 {
-	bool has_joiner = false;
-
-	if (!is_running(v->facts))
-		return false;
-	COPIES_FOR(c, v->record) {
-		if (c->state == COPY_CURRENT && c->is_retiring)
-			return true;
-		if (c->state != COPY_STALE)
-			continue;
-		has_joiner |= is_reachable(v, c) && may_rejoin(v, c);
-	}
-	return (has_joiner && check_precedes_join(v->record)) || is_resync_held(v->facts) ||
-	       v->record->repair[0] != '\0';
+	return v->facts->array == ARRAY_RESYNCING && v->facts->awaits_scan &&
+	       replicated_is_disputed(v->record);
 }
 
 /* The copies take turns, so that one which cannot be reached does not keep the others waiting. */
@@ -490,21 +482,22 @@ static bool connect_copy(const struct volume_turn *t)
 	const bool is_late = is_running(v->facts);
 
 	/* A recovery clears bits of the bitmap that an unfinished resync still needs. */
-	if (is_late && (v->facts->array == ARRAY_RESYNCING || v->now_ms < t->memory->rejoin.at_ms))
+	if (is_late && (v->facts->array == ARRAY_RESYNCING || v->now_ms < t->memory->rejoin.at_ms ||
+			!checksums_allow_join(t)))
 		return false;
 	for (size_t i = 1; i <= r->count; i++) {
 		const struct volume_copy *c = &r->copies[(t->memory->connect_turn + i) % r->count];
-		struct volume_job job = { JOB_CONNECT, .epoch = r->epoch, .session = c->session,
-					  .number = c->number, .port = (uint16_t)c->port };
+		struct volume_job job = { JOB_CONNECT, .epoch = r->epoch,
+					  .skips_checksums =
+						  !is_late && t->memory->checksums.is_avoided };
 
-		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) || gate_of(v, c) != NULL ||
-		    !is_reachable(v, c) ||
-		    (is_late &&
-		     (!may_rejoin(v, c) || awaits_map(t, c) || !check_allows_join(t, c))))
+		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) ||
+		    writer_gate_of(v, c) != NULL || !is_reachable(v, c) ||
+		    (is_late && (!may_rejoin(v, c) || awaits_map(t, c) || !may_overwrite(r, c))))
 			continue;
-		if (strcmp(c->node, v->node) == 0
-			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
-			    : !ip_parse(BYTES_STR(c->address), &job.address))
+		if (!writer_address_job(v, c, &job) ||
+		    (strcmp(c->node, v->node) == 0 &&
+		     (!v->is_filtered || !turn_serves_itself(t, c->session))))
 			continue;
 		if (!turn_start_job(t, job))
 			return false;
@@ -527,7 +520,7 @@ static struct volume_job plan_array(const struct volume_view *v, enum job_type t
 					  (int64_t)(r->count - replicated_count(r, COPY_REMOVED)) };
 
 	COPIES_FOR(c, r) {
-		if (gate_of(v, c) == NULL)
+		if (writer_gate_of(v, c) == NULL)
 			continue;
 		add_session(&job.members, c->session);
 		if (c->needs_rewrite)
@@ -578,7 +571,7 @@ static bool scan_source(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
 
-	if (!v->facts->awaits_scan || (is_resync_held(v->facts) && !check_allows_resync(t)) ||
+	if (!v->facts->awaits_scan || is_resync_held(v) ||
 	    v->facts->scanned_ahead_bytes > SCAN_AHEAD_S * v->record->bytes_per_s)
 		return false;
 	return turn_start_job(t, (struct volume_job){ JOB_SCAN, .bytes = v->facts->bytes,
@@ -603,37 +596,44 @@ static void report_unreadable(const struct volume_turn *t)
 static void note_difference(const struct volume_turn *t)
 {
 	const struct replicated_record *r = t->view->record;
-	int64_t bytes = t->view->facts->differing_bytes;
+	int64_t bytes = t->memory->differing_bytes;
 
 	COPIES_FOR(c, r)
 		if (c->state == COPY_STALE && c->stale_s != 0)
 			bytes = max(bytes, r->differing_bytes);
 	t->effects->record.differing_bytes = bytes;
-	if (r->differing_bytes > 0)
-		check_begin_round(&t->memory->check);
 }
 
-static void compare_copies(const struct volume_turn *t)
+/* The members should be equal, and all writes pass the top device. */
+static bool can_compare(const struct volume_view *v)
+{
+	return v->record->is_comparing && v->facts->array == ARRAY_IDLE &&
+	       !is_unfilled(v->record) && count_sources(v, false) >= 2 &&
+	       count_sources(v, false) == v->facts->gate_count;
+}
+
+static void compare_members(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
+	const struct session_set *compared = &t->memory->compared;
 	struct replicated_record *next = &t->effects->record;
+	struct volume_job job = plan_array(v, JOB_COMPARE);
+	bool is_done = compared->count == job.members.count;
 
-	if (!next->is_comparing || count_sources(v, false) < 2 ||
-	    count_sources(v, false) != v->facts->gate_count) {
-		t->memory->writer = WRITER_WORKING;
-	} else if (v->facts->array == ARRAY_COMPARING) {
-		t->memory->writer = WRITER_COMPARING;
-	} else if (v->facts->array == ARRAY_IDLE && t->memory->writer != WRITER_COMPARING) {
-		turn_start_job(
-			t, (struct volume_job){ JOB_COMPARE, .bytes_per_s = next->bytes_per_s });
-	} else if (v->facts->array == ARRAY_IDLE) {
-		next->is_comparing = false;
-		next->compared_s = v->wall_s;
-		note_difference(t);
-		COPIES_FOR(c, next)
-			if (writer_has_source(v, c))
-				c->errors = c->stalls = 0;
+	if (!can_compare(v))
+		return;
+	for (size_t i = 0; i < compared->count; i++)
+		is_done &= session_set_has(&job.members, compared->items[i]);
+	if (!is_done) {
+		turn_start_job(t, job);
+		return;
 	}
+	next->is_comparing = false;
+	next->compared_s = v->wall_s;
+	note_difference(t);
+	COPIES_FOR(c, next)
+		if (writer_has_source(v, c))
+			c->errors = c->stalls = 0;
 }
 
 static void keep_array(const struct volume_turn *t)
@@ -645,7 +645,7 @@ static void keep_array(const struct volume_turn *t)
 	bool is_sound = true;
 
 	COPIES_FOR(c, v->record)
-		is_sound &= gate_of(v, c) == NULL || works(gate_of(v, c));
+		is_sound &= writer_gate_of(v, c) == NULL || works(writer_gate_of(v, c));
 	t->effects->marks_active = v->facts->is_write_pending && is_sound;
 	/* Before the first flush, discards may not be turned off yet. */
 	t->effects->is_usable = is_running(v->facts) && is_whole && t->memory->flushed.count > 0;
@@ -661,17 +661,16 @@ static void keep_array(const struct volume_turn *t)
 	}
 	/* The record must not promise consistent data of a copy that is being overwritten. */
 	COPIES_FOR(c, v->record)
-		if (c->stale_s != 0 && gate_of(v, c) != NULL)
+		if (c->stale_s != 0 && writer_gate_of(v, c) != NULL)
 			return;
 	if (dropped > 0 || (is_running(v->facts) && needs_arranging(v->facts, &arrange))) {
-		t->memory->writer = WRITER_WORKING;
 		turn_start_job(t, arrange);
 	} else if (!is_running(v->facts)) {
 		if (!is_whole)
 			connect_copy(t);
 		else if (sources != v->facts->gate_count)
 			stop_array(t); /* An earlier agent has not finished stopping. */
-		else if (check_allows_assembly(t))
+		else if (checksums_allow_assembly(t))
 			turn_start_job(t, plan_array(v, JOB_ASSEMBLE));
 	} else if (!flush_members(t)) {
 		if (v->facts->array != ARRAY_RESYNCING)
@@ -680,7 +679,8 @@ static void keep_array(const struct volume_turn *t)
 			return;
 		if ((int64_t)sources == arrange.slots && !v->record->is_comparing)
 			t->memory->problems[LANE_ARRAY][0] = '\0';
-		compare_copies(t);
+		if (!checksums_add(t))
+			compare_members(t);
 	}
 }
 
@@ -688,8 +688,7 @@ static void keep_array(const struct volume_turn *t)
 static bool awaits_stale_copy(const struct volume_turn *t)
 {
 	COPIES_FOR(c, t->view->record)
-		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c) &&
-		    !t->view->record->is_suspect)
+		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c))
 			return t->view->now_ms < t->memory->awaiting_ms + REPAIR_AWAIT_MS;
 	return false;
 }
@@ -698,25 +697,23 @@ static void answer_repair(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
 	struct replicated_record *next = &t->effects->record;
-	const char *refusal = NULL;
 
 	if (next->repair[0] == '\0' || strcmp(v->record->writer, v->node) != 0) {
 		t->memory->repair_result[0] = '\0';
 	} else if (t->memory->repair_result[0] != '\0') {
 		next->repair = "";
 		next->repair_result = t->memory->repair_result;
-	} else if (t->effects->is_usable && !awaits_stale_copy(t) &&
-		   check_allows_repair(t, &refusal)) {
+	} else if (!t->effects->is_usable || awaits_stale_copy(t)) {
+		return;
+	} else if (!replicated_is_disputed(v->record) ||
+		   replicated_count(v->record, COPY_CURRENT) == 1) {
 		turn_start_job(t, (struct volume_job){ JOB_REPAIR, .bytes = v->facts->bytes });
-	} else if (refusal != NULL) {
+	} else if (count_sources(v, false) == count_sources(v, true)) {
+		/* A repair reads one copy and writes to all. */
 		snprintf(t->memory->repair_result, sizeof(t->memory->repair_result),
-			 REPAIR_FAILED "%s", refusal);
+			 REPAIR_FAILED "the copies may differ, so choose one first: see "
+				       "docs/repair/volumes.md#the-copies-differ");
 	}
-}
-
-static bool is_unfilled(const struct replicated_record *r)
-{
-	return r->source[0] != '\0' && r->filled_s == 0;
 }
 
 /* A late write of an earlier agent could report its fill while this one repeats it, but not in a new epoch. */
@@ -769,7 +766,7 @@ static void assert_gates_fail_safely(const struct volume_turn *t)
 	if (t->effects->kills_pods)
 		return;
 	COPIES_FOR(c, t->view->record) {
-		const struct gate_facts *g = gate_of(t->view, c);
+		const struct gate_facts *g = writer_gate_of(t->view, c);
 
 		ASSERT(g == NULL || !session_set_has(&t->effects->failed_gates, g->session));
 	}
@@ -796,8 +793,7 @@ void writer_step(const struct volume_turn *t)
 		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
 	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed &&
 			       !must_take_anew(v, m) &&
-			       (!v->record->is_restored || can_keep_members(v)) &&
-			       !(v->record->is_suspect && check_demands_remount(t));
+			       (!v->record->is_restored || can_keep_members(v));
 
 	watch_progress(t);
 	report_unreadable(t);
@@ -809,24 +805,27 @@ void writer_step(const struct volume_turn *t)
 		t->effects->record.is_blank &= !m->is_requested;
 	}
 	if (continues && has_lost_all_copies(v)) {
+		checksums_note_loss(t);
 		delay_rejoin(t);
 		stop_array(t);
 	} else if (continues) {
-		check_step(t, is_overwrite_due(v));
 		if (count_sources(v, true) > 0 && !v->record->is_restored) {
 			m->awaiting_ms = m->awaiting_ms ?: v->now_ms;
 			record_copies(t);
 		}
 		keep_array(t);
+		checksums_watch(t);
 	} else if (facts_have_devices(v->facts)) {
 		stop_array(t);
 	} else if (!v->is_busy[LANE_ARRAY]) {
 		take_or_release(t);
 	}
 	if (strcmp(v->record->writer, v->node) == 0 ||
-	    strcmp(t->effects->record.writer, v->node) == 0) {
-		check_report(t);
+	    strcmp(t->effects->record.writer, v->node) == 0)
 		report_limits(t);
+	if (!continues || !can_compare(v)) {
+		t->effects->cancels[JOB_COMPARE] = true;
+		m->compared.count = 0;
 	}
 	if (v->facts->is_top_outdated)
 		turn_start_job(t, (struct volume_job){ JOB_UPDATE_TOP });

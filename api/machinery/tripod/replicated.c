@@ -14,14 +14,6 @@ const char *const replicated_copy_states[] = {
 	NULL,
 };
 
-const char *const replicated_verdicts[] = {
-	[VERDICT_NONE] = "",
-	[VERDICT_SOUND] = "Sound",
-	[VERDICT_DAMAGED] = "Damaged",
-	[VERDICT_UNKNOWN] = "Unknown",
-	NULL,
-};
-
 const char *const replicated_connections[] = {
 	[CONNECTION_USUAL] = "",
 	[CONNECTION_LOOP] = "Loop",
@@ -57,7 +49,8 @@ static struct volume_copy read_copy(struct arena *a, const struct value *v)
 		.is_retiring = value_true(value_get(v, "retiring")),
 		.predecessor = value_integer(value_get(v, "predecessor")),
 		.state = read_enum(value_get(v, "state"), replicated_copy_states),
-		.verdict = read_enum(value_get(v, "verdict"), replicated_verdicts),
+		.has_checksums = value_true(value_get(v, "checksums")),
+		.damaged_s = read_time(value_get(v, "damagedTime")),
 		.percent = value_integer(value_get(v, "percent")),
 		.session = value_integer(value_get(v, "session")),
 		.errors = value_integer(value_get(v, "errors")),
@@ -91,7 +84,6 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.message = value_get_cstr(a, status, "message"),
 		.claim = value_get_cstr(a, status, "claim"),
 		.avoided_node = value_get_cstr(a, status, "avoidedNode"),
-		.content = value_get_cstr(a, status, "content"),
 		.repair = value_get_cstr(a, status, "repair"),
 		.repair_result = value_get_cstr(a, status, "repairResult"),
 		.wanted_writer = value_get_cstr(a, status, "wantedWriter"),
@@ -104,7 +96,6 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.filled_s = read_time(value_get(status, "filledTime")),
 		.is_blank = value_true(value_get(status, "blank")),
 		.is_comparing = value_true(value_get(status, "comparing")),
-		.is_suspect = value_true(value_get(status, "suspect")),
 		.is_restored = value_true(value_get(status, "restored")),
 		.own_connection =
 			read_enum(value_get(status, "ownConnection"), replicated_connections),
@@ -139,7 +130,8 @@ static struct value write_copy(struct arena *a, const struct volume_copy *c)
 	value_set(a, &v, "retiring", value_bool(c->is_retiring));
 	value_set(a, &v, "predecessor", value_int(c->predecessor));
 	value_set_str(a, &v, "state", replicated_copy_states[c->state]);
-	value_set_str(a, &v, "verdict", replicated_verdicts[c->verdict]);
+	value_set(a, &v, "checksums", value_bool(c->has_checksums));
+	value_set(a, &v, "damagedTime", write_time(a, c->damaged_s));
 	value_set(a, &v, "percent", value_int(c->percent));
 	value_set(a, &v, "session", value_int(c->session));
 	value_set(a, &v, "errors", value_int(c->errors));
@@ -166,7 +158,6 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set_str(a, &v, "message", r->message);
 	value_set_str(a, &v, "claim", r->claim);
 	value_set_str(a, &v, "avoidedNode", r->avoided_node);
-	value_set_str(a, &v, "content", r->content);
 	value_set_str(a, &v, "repair", r->repair);
 	value_set_str(a, &v, "repairResult", r->repair_result);
 	value_set_str(a, &v, "wantedWriter", r->wanted_writer);
@@ -179,7 +170,6 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set(a, &v, "filledTime", write_time(a, r->filled_s));
 	value_set(a, &v, "blank", value_bool(r->is_blank));
 	value_set(a, &v, "comparing", value_bool(r->is_comparing));
-	value_set(a, &v, "suspect", value_bool(r->is_suspect));
 	value_set(a, &v, "restored", value_bool(r->is_restored));
 	value_set_str(a, &v, "ownConnection", replicated_connections[r->own_connection]);
 	value_set(a, &v, "comparedTime", write_time(a, r->compared_s));
@@ -214,7 +204,7 @@ static bool same_by_controller(const struct replicated_record *x, const struct r
 	return is_same(x->phase, y->phase) && is_same(x->message, y->message) &&
 	       is_same(x->claim, y->claim) && is_same(x->wanted_writer, y->wanted_writer) &&
 	       is_same(x->avoided_node, y->avoided_node) && is_same(x->repair, y->repair) &&
-	       is_same(x->content, y->content) && x->is_restored == y->is_restored;
+	       x->is_restored == y->is_restored;
 }
 
 static bool same_by_writer(const struct replicated_record *x, const struct replicated_record *y)
@@ -224,8 +214,7 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 
 		if (c->state != d->state || c->percent != d->percent || c->session != d->session ||
 		    c->errors != d->errors || c->stalls != d->stalls || c->stale_s != d->stale_s ||
-		    c->needs_rewrite != d->needs_rewrite || c->is_empty != d->is_empty ||
-		    c->verdict != d->verdict)
+		    c->needs_rewrite != d->needs_rewrite || c->is_empty != d->is_empty)
 			return false;
 	}
 	return is_same(x->writer, y->writer) && is_same(x->writer_address, y->writer_address) &&
@@ -233,8 +222,7 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 	       x->counter == y->counter && x->is_blank == y->is_blank &&
 	       x->map_request == y->map_request && x->filled_s == y->filled_s &&
 	       x->is_comparing == y->is_comparing && x->compared_s == y->compared_s &&
-	       x->differing_bytes == y->differing_bytes && x->is_suspect == y->is_suspect &&
-	       x->own_connection == y->own_connection &&
+	       x->differing_bytes == y->differing_bytes && x->own_connection == y->own_connection &&
 	       is_same(x->repair_result, y->repair_result);
 }
 
@@ -254,9 +242,20 @@ static bool same_by_holders(const struct replicated_record *x, const struct repl
 	return true;
 }
 
+/* Nothing is decided by these, so any node of the volume may change them. */
+static bool same_for_people(const struct replicated_record *x, const struct replicated_record *y)
+{
+	for (size_t i = 0; i < x->count; i++)
+		if (x->copies[i].has_checksums != y->copies[i].has_checksums ||
+		    x->copies[i].damaged_s != y->copies[i].damaged_s)
+			return false;
+	return true;
+}
+
 bool replicated_same_status(const struct replicated_record *x, const struct replicated_record *y)
 {
-	return same_by_controller(x, y) && same_by_writer(x, y) && same_by_holders(x, y, "");
+	return same_by_controller(x, y) && same_by_writer(x, y) && same_by_holders(x, y, "") &&
+	       same_for_people(x, y);
 }
 
 /* A jump to the largest number would leave none for any later writer. */
@@ -320,26 +319,15 @@ size_t replicated_count(const struct replicated_record *r, enum copy_state state
 	return n;
 }
 
-size_t replicated_count_current(const struct replicated_record *r, enum copy_verdict verdict)
-{
-	size_t n = 0;
-
-	COPIES_FOR(c, r)
-		n += c->state == COPY_CURRENT && c->verdict == verdict;
-	return n;
-}
-
 bool replicated_may_lose(const struct replicated_record *r, const struct volume_copy *c)
 {
 	/* A copy that has begun to catch up is no longer one side of a difference. */
 	const bool is_whole = c->state == COPY_CURRENT || c->stale_s != 0;
 	struct loss loss = { LOSS_OF_DATA, LOSS_INFERRED, .is_held = r->is_restored,
-			     .is_disputed = r->is_suspect || (r->differing_bytes > 0 && is_whole) };
+			     .is_disputed = replicated_is_disputed(r) && is_whole };
 
 	if (r->epoch == 0 || replicated_is_unwritten(c))
 		loss.content = LOSS_OF_NOTHING;
-	if (c->verdict == VERDICT_DAMAGED && replicated_count_current(r, VERDICT_SOUND) > 0)
-		loss.is_disputed = false;
 	COPIES_FOR(other, r)
 		loss.other_copies +=
 			other != c && other->state == COPY_CURRENT && replicated_is_present(other);
@@ -390,7 +378,7 @@ bool replicated_salvage(struct replicated_record *r, const char *node, int64_t n
 	r->counter = max(r->counter, number) + 1;
 	r->epoch = r->counter;
 	r->writer = r->writer_address = r->writer_problem = r->repair = "";
-	r->is_blank = r->is_suspect = r->is_restored = false;
+	r->is_blank = r->is_restored = false;
 	r->differing_bytes = 0;
 	COPIES_FOR(c, r) {
 		c->session = ++r->counter;

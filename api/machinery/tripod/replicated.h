@@ -45,8 +45,6 @@
 
 enum copy_state { COPY_STALE, COPY_SYNCING, COPY_CURRENT, COPY_REMOVED };
 extern const char *const replicated_copy_states[]; /* NULL-terminated. */
-enum copy_verdict { VERDICT_NONE, VERDICT_SOUND, VERDICT_DAMAGED, VERDICT_UNKNOWN };
-extern const char *const replicated_verdicts[]; /* The same. */
 enum own_connection { CONNECTION_USUAL, CONNECTION_LOOP, CONNECTION_BLOCKED };
 extern const char *const replicated_connections[]; /* The same. */
 
@@ -62,7 +60,9 @@ struct volume_copy {
 	int64_t percent, session, errors, stalls, stale_s;
 	bool needs_rewrite; /* The controller sets it too. */
 	bool is_empty;      /* The controller sets it, and the writer resets it. */
-	enum copy_verdict verdict;
+	/* By the writer, only for people. An agent of an earlier release drops them. */
+	bool has_checksums;
+	int64_t damaged_s;
 	/* By the holder. */
 	const char *address, *problem;
 	int64_t served_session, port, bytes, map_answer;
@@ -73,11 +73,11 @@ struct replicated_record {
 	int64_t bytes, former_bytes, wanted_copies, bytes_per_s, replace_after_s, compare_every_s;
 	const char *source; /* Unless it is "", no pod may get the volume. */
 	int64_t data_s;
-	const char *phase, *message, *claim, *avoided_node, *content;
+	const char *phase, *message, *claim, *avoided_node;
 	const char *repair, *repair_result; /* An administrator asks, and the writer answers. */
 	const char *wanted_writer, *writer, *writer_address, *writer_problem;
 	int64_t epoch, counter, map_request, filled_s;
-	bool is_blank, is_comparing, is_suspect;
+	bool is_blank, is_comparing;
 	bool is_restored; /* The states of the copies may be outdated. The controller resets it. */
 	enum own_connection own_connection;
 	int64_t compared_s, differing_bytes;
@@ -115,16 +115,10 @@ static inline bool replicated_is_present(const struct volume_copy *c)
 	return !c->is_away && c->bytes > 0 && c->state != COPY_REMOVED;
 }
 
-static inline bool replicated_has_file_system(const struct replicated_record *r)
-{
-	return !r->is_blank && r->source[0] == '\0' &&
-	       (strcmp(r->content, "ext4") == 0 || strcmp(r->content, "xfs") == 0);
-}
-
 /* A current copy may have wrong data. */
 static inline bool replicated_is_disputed(const struct replicated_record *r)
 {
-	return r->is_suspect || r->differing_bytes > 0;
+	return r->differing_bytes > 0;
 }
 
 /* NULL gives the record of a volume that does not exist. Strings are in the arena. */
@@ -136,7 +130,6 @@ bool replicated_same_status(const struct replicated_record *x, const struct repl
 struct volume_copy *replicated_copy_on(const struct replicated_record *r, const char *node);
 void replicated_erase_copy(struct replicated_record *r, struct volume_copy *c);
 size_t replicated_count(const struct replicated_record *r, enum copy_state state);
-size_t replicated_count_current(const struct replicated_record *r, enum copy_verdict verdict);
 /* Whether loss_judge lets the data of this copy be deleted or overwritten without a request. */
 bool replicated_may_lose(const struct replicated_record *r, const struct volume_copy *c);
 /* What the ReplicatedVolume of this PersistentVolume contains. */

@@ -69,7 +69,7 @@ static struct loss assess_live_data(struct reconcile *rc, const struct cache_row
 		loss.other_copies = has_ready_pod(rc, row);
 	COPIES_FOR(c, &record)
 		loss.other_copies += c->state == COPY_CURRENT && replicated_is_present(c) &&
-				     c->verdict != VERDICT_DAMAGED && is_node_ready(rc, c->node);
+				     is_node_ready(rc, c->node);
 	return loss;
 }
 

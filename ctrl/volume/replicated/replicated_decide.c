@@ -7,8 +7,8 @@
  *     -> (its holder deletes the data and the entry)
  *
  * If no other node can take the successor, it takes over the entry of the stale copy. If that node
- * lacks the disk space for both, the stale copy stays until there is space, or until it is known to
- * be damaged or an administrator lets it be rewritten.
+ * lacks the disk space for both, the stale copy stays until there is space, or until an
+ * administrator lets it be rewritten.
  * A volume without a pod gets a writer only while there is something to copy or compare.
  * One that awaits the data of another volume gets the writer of that volume.
  */
@@ -430,8 +430,7 @@ static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
 {
 	const bool is_requested = strcmp(c->node, s->overwritten ?: "") == 0;
 
-	if (!lacks_place_for_successor(r, c, s) ||
-	    !(is_requested || replicated_is_unwritten(c) || c->verdict == VERDICT_DAMAGED))
+	if (!lacks_place_for_successor(r, c, s) || !(is_requested || replicated_is_unwritten(c)))
 		return;
 	c->is_retiring = false;
 	c->needs_rewrite = true;
@@ -447,21 +446,6 @@ static void reject_copy(struct replicated_record *r, struct volume_copy *c)
 		return;
 	r->is_comparing |= r->differing_bytes > 0;
 	r->differing_bytes = 0;
-}
-
-/* The checksums of the file system overrule an earlier choice, even that of an administrator. */
-static void follow_verdicts(struct replicated_record *r)
-{
-	if (replicated_count_current(r, VERDICT_SOUND) == 0 ||
-	    replicated_count_current(r, VERDICT_DAMAGED) == 0)
-		return;
-	COPIES_FOR(c, r) {
-		if (c->state == COPY_CURRENT && c->verdict == VERDICT_SOUND)
-			c->is_retiring = false;
-		if (c->state == COPY_CURRENT && c->verdict == VERDICT_DAMAGED &&
-		    replicated_may_lose(r, c))
-			reject_copy(r, c);
-	}
 }
 
 static bool may_end_without_successor(const struct replicated_record *r,
@@ -598,9 +582,6 @@ static bool needs_writer(const struct replicated_record *r, const struct replica
 			return true;
 	if (r->repair[0] != '\0' || s->is_read)
 		return true;
-	if (replicated_is_disputed(r) && replicated_has_file_system(r) &&
-	    replicated_count_current(r, VERDICT_NONE) > 0 && !s->is_kept)
-		return true;
 	return r->is_comparing && !s->is_kept && count_copies(r, s).sources > 1;
 }
 
@@ -643,9 +624,7 @@ static void assert_data_is_kept(const struct replicated_record *before,
 		}
 		/* Only the writer knows which copies are current. */
 		ASSERT((c->state == COPY_CURRENT) == (before->copies[i].state == COPY_CURRENT));
-		/* A stale copy may be all that is left, or have what the sources have lost. */
-		if (!has_source || (before->is_suspect && find_node(s, c->node) != NULL &&
-				    !replicated_may_lose(before, &before->copies[i])))
+		if (!has_source) /* A stale copy may be all that is left. */
 			ASSERT(c->state == before->copies[i].state &&
 			       c->number == before->copies[i].number);
 	}
@@ -657,7 +636,6 @@ static void place_copies(struct replicated_record *r, const struct replicated_si
 	const struct replicated_record before = *r;
 
 	give_up_copies(r, &assessed);
-	follow_verdicts(r);
 	add_copies(r, &assessed);
 	if (r->epoch != 0)
 		assert_data_is_kept(&before, r, &assessed);
@@ -752,27 +730,13 @@ static bool has_failure(const struct replicated_record *r)
 
 static void describe_dispute(struct buf *out, const struct replicated_record *r)
 {
-	if (r->differing_bytes > 0)
-		buf_printf(out, "; the copies differ in up to %lld KiB",
-			   (long long)(r->differing_bytes >> 10));
-	if (r->is_suspect)
-		buf_add_str(out, "; the file system has shown errors");
-	COPIES_FOR(c, r) {
-		if (c->state == COPY_REMOVED)
-			continue;
-		if (c->verdict == VERDICT_DAMAGED)
-			buf_printf(out, "; the copy on node %s is damaged", c->node);
-		else if (!replicated_is_disputed(r))
-			continue;
-		else if (c->verdict == VERDICT_SOUND)
-			buf_printf(out, "; the copy on node %s has sound metadata", c->node);
-		else if (c->verdict == VERDICT_UNKNOWN)
-			buf_printf(out,
-				   "; the copy on node %s cannot be checked: see the writer's log",
-				   c->node);
-		else if (c->state == COPY_STALE && !replicated_may_lose(r, c))
+	if (!replicated_is_disputed(r))
+		return;
+	buf_printf(out, "; the copies differ in up to %lld KiB",
+		   (long long)(r->differing_bytes >> 10));
+	COPIES_FOR(c, r)
+		if (c->state == COPY_STALE && !replicated_may_lose(r, c))
 			buf_printf(out, "; the copy on node %s is not overwritten", c->node);
-	}
 }
 
 static void describe_fill(struct buf *out, const struct replicated_record *r,

@@ -250,33 +250,6 @@ static void publish_nodes(struct upkeep *u)
 		set_note(u->rc, u->volume_row, REPLICATED_NODES_NOTE, value_str(nodes));
 }
 
-/* Also on the volume, since the changes of phase may have used up the claim's burst of events. */
-static void report_choice(struct upkeep *u, const char *reason, const char *node, const char *text)
-{
-	struct arena *a = u->rc->arena;
-	const char *message = arena_printf(a, "the copy on node %s %s", node, text);
-
-	plan_event(u->rc->plan, owner_refs_about(a, u->row, KIND_REPLICATED_VOLUME), EVENT_WARNING,
-		   reason, message);
-	if (u->claim != NULL)
-		plan_event(u->rc->plan, event_subject(u), EVENT_WARNING, reason, message);
-}
-
-static void report_corrections(struct upkeep *u)
-{
-	COPIES_FOR(c, &u->record) {
-		const struct volume_copy *was = replicated_copy_on(&u->old, c->node);
-
-		if (was == NULL || c->state != COPY_CURRENT || c->is_retiring == was->is_retiring)
-			continue;
-		if (c->verdict == VERDICT_DAMAGED && c->is_retiring)
-			report_choice(u, "CopyDamaged", c->node,
-				      "is damaged and is replaced: examine that disk");
-		if (c->verdict == VERDICT_SOUND && !c->is_retiring)
-			report_choice(u, "CopyNotReplaced", c->node, "is the sound one");
-	}
-}
-
 /* The permission lasts as long as that copy waits for a successor. */
 static void end_overwrite_request(struct upkeep *u)
 {
@@ -454,8 +427,6 @@ static void keep_volume(struct upkeep *u)
 	}
 	if (hand_over_clone(u))
 		return;
-	if (u->volume != NULL)
-		u->record.content = replicated_content_of(rc->arena, u->volume);
 	again_s = replicated_decide(&u->record, &u->situation);
 	if (fill_is_pending(u->row) && !u->row->deleting &&
 	    fill_end(rc, u->row, &u->record, &u->situation, event_subject(u)))
@@ -465,7 +436,6 @@ static void keep_volume(struct upkeep *u)
 	if (again_s != INT64_MAX)
 		plan_again(rc->plan, (uint64_t)(again_s * 1000 - rc->now_ms));
 	write_status(u);
-	report_corrections(u);
 	end_requests(u);
 	end_overwrite_request(u);
 	publish_nodes(u);

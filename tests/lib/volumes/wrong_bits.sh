@@ -4,9 +4,37 @@
 file_of() { # CLAIM MACHINE
 	echo "$copies/$(volume_of "$1").$(record "$1" ".copies[] | select(.node == \"m$2\").number")"
 }
-flip_bit() { # CLAIM MACHINE BYTE
-	on "$2" "f=$(file_of "$1" "$2") at=$((1048576 + $3))"'
+flip_byte() { # MACHINE PATH BYTE
+	on "$1" "f=$2 at=$3"'
 		printf \\$(printf %o $(($(od -An -tu1 -j $at -N 1 $f) ^ 16))) | dd of=$f bs=1 seek=$at conv=notrunc,fsync status=none'
+}
+flip_bit() { # CLAIM MACHINE BYTE: of the volume
+	flip_byte "$2" "$(file_of "$1" "$2")" $((1048576 + $3))
+}
+flip_in_file() { # MACHINE FILE BLOCK: of the claim db
+	local block
+
+	block=$(on "$1" "debugfs -D -R 'bmap $2 $3' '$(file_of db "$1")?offset=1048576' 2>/dev/null")
+	[ "${block:-0}" != 0 ] && flip_bit db "$1" $((block * 4096 + 99)) || { fail "block_of_$2.is_changed"; exit; }
+}
+# Half on each of m1 and m2. One in fifty is in the checksum of a block instead of its data. No block is hit twice.
+flip_random_bits() { # CLAIM COUNT
+	local blocks n
+
+	blocks=$(($(record "$1" '.copies[0].bytes') / 4096 + 256))
+	shuf -i "2-$((blocks - 1))" -n "$2" >"$DIR/blocks" || return
+	for n in 1 2; do
+		on $n "perl -e '\$name = shift; for (@ARGV) {
+			(\$file, \$at) = ++\$n % 50 ? (\$name, \$_ * 4096 + int rand 4096) : (\"\$name.checksums\", 208896 + \$_ * 4 + int rand 4);
+			open F, \"+<\", \$file or die; sysseek F, \$at, 0; sysread F, \$byte, 1 or die; sysseek F, \$at, 0;
+			syswrite F, \$byte ^ chr(1 << rand 8) or die }' $(file_of "$1" $n) $(sed -n "$n~2p" "$DIR/blocks" | xargs) && sync" || return
+	done
+}
+sum_of_device() { # CLAIM
+	k exec --request-timeout 300s "$1" -- sh -c 'dd if=/v bs=1M iflag=direct status=none | md5sum'
+}
+has_checksums() { # CLAIM
+	record "$1" 'all(.copies[]; .checksums)'
 }
 flip_inode() { # MACHINE FILE: of the claim db, in the number of the file's first block
 	local place

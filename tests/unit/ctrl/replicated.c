@@ -748,33 +748,19 @@ TEST(replicated, only_a_request_makes_new_copies_larger)
 	world_deinit(&w);
 }
 
-TEST(replicated, of_copies_that_differ_only_a_damaged_or_named_one_retires)
+TEST(replicated, of_copies_that_differ_only_a_named_one_retires)
 {
-	static const struct {
-		enum copy_verdict a, b;
-		const char *replaced, *retired;
-	} cases[] = {
-		{ VERDICT_NONE, VERDICT_NONE, "", "" },
-		{ VERDICT_SOUND, VERDICT_SOUND, "", "" },
-		{ VERDICT_DAMAGED, VERDICT_DAMAGED, "", "" },
-		{ VERDICT_DAMAGED, VERDICT_UNKNOWN, "", "" },
-		{ VERDICT_DAMAGED, VERDICT_SOUND, "", "a" },
-		{ VERDICT_SOUND, VERDICT_DAMAGED, "a", "b" },
-		{ VERDICT_SOUND, VERDICT_SOUND, "a", "a" },
-	};
+	static const char *const named[] = { "", "a" };
 	const struct replicated_node nodes[] = { { "a", "", .is_evacuating = true }, { "b", "" } };
 	scoped_arena a = { 0 };
 
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(named); i++) {
 		struct replicated_record r = make_pair(&a);
 
 		r.differing_bytes = 1;
-		r.copies[0].verdict = cases[i].a;
-		r.copies[1].verdict = cases[i].b;
-		replicated_decide(&r, &(struct replicated_situation){
-					      nodes, 2, "", "", cases[i].replaced, .now_s = 1 });
+		replicated_decide(&r, &(struct replicated_situation){ nodes, 2, "", "", named[i],
+								      .now_s = 1 });
 		COPIES_FOR(c, &r)
-			if (c->is_retiring != (strcmp(c->node, cases[i].retired) == 0))
-				test_fail(__FILE__, __LINE__, "case %zu, node %s", i, c->node);
+			CHECK_INT(c->is_retiring, strcmp(c->node, named[i]) == 0);
 	}
 }

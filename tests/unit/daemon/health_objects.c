@@ -247,23 +247,23 @@ static const struct health_case workloads[] = {
 	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {phase: Degraded, claim: s/c}}]"),
 	  "warning volume s/c" },
 	{ OBJECTS("replicatedvolumes: [{" META(
-		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, differingBytes: 1, "
-		       "copies: [{state: Current, bytes: 1, verdict: Sound}]}}]"),
+		  OLD) "status: {claim: s/c, phase: Degraded, differingBytes: 1, "
+		       "copies: [{state: Current, bytes: 1}]}}]"),
 	  "warning volume s/c", "the copies differ" },
 	{ OBJECTS("replicatedvolumes: [{" META(
-		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
-		       "copies: [{state: Current, bytes: 1, verdict: Damaged}]}}]"),
-	  "warning volume s/c", "damaged in all" },
-	{ OBJECTS("replicatedvolumes: [{" META(
-		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
-		       "copies: [{state: Current, bytes: 1, verdict: Damaged}, {bytes: 1}]}}]"),
-	  "warning volume s/c", "the copies differ" },
-	{ OBJECTS("replicatedvolumes: [{" META(
-		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
+		  OLD) "status: {claim: s/c, phase: Degraded, differingBytes: 1, "
 		       "copies: [{state: Current, bytes: 1, away: true}]}}]"),
 	  "warning volume s/c", "is away" },
-	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {claim: s/c, content: ext4, phase: "
-						    "Healthy, ownConnection: Loop}}]"),
+	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {claim: s/c, phase: Healthy, "
+						    "copies: [{node: m1, state: Current, "
+						    "damagedTime: '1970-01-01T00:00:01Z'}]}}]"),
+	  "warning volume s/c", "bad blocks were found in the copy on node m1" },
+	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {claim: s/c, phase: Healthy, "
+						    "copies: [{node: m1, state: Current, "
+						    "damagedTime: '1969-12-01T00:00:00Z'}]}}]"),
+	  "" },
+	{ OBJECTS("replicatedvolumes: [{" META(
+		  OLD) "status: {claim: s/c, phase: Healthy, ownConnection: Loop}}]"),
 	  "warning volume s/c", "stalls" },
 #define HOLDER(name, notes, features)                                                              \
 	"{metadata: {name: " name ", annotations: {" notes                                         \

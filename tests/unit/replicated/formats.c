@@ -61,12 +61,11 @@ TEST(replicated_record, every_field_is_written_and_compared)
 		"'staleTime':'2026-01-01T00:00:00Z'",
 		"'avoidedNode':'x'",
 		"'repair':'x'",
-		"'content':'x'",
-		"'suspect':true",
+		"'checksums':true",
+		"'damagedTime':'2026-01-01T00:00:00Z'",
 		"'restored':true",
 		"'stamp':1",
 		"'ownConnection':'Blocked'",
-		"'verdict':'Unknown'",
 		"'repairResult':'x'",
 		"'unhealthyTime':'2026-01-01T00:00:00Z'",
 	};
@@ -124,11 +123,8 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 		{ "'writer':'c'", "'writer':'c','repair':'xfs'", "" },
 		{ "'writer':'c','repair':'xfs'", "'writer':'c','repairResult':'x'", "c" },
 		{ "", "'wantedWriter':'c'", "" },
-		{ "'writer':'c','content':'block'", "'writer':'c','content':'xfs'", "" },
-		{ "'writer':'c'," COPIES("", ""),
-		  "'writer':'c'," COPIES("", ",'verdict':'Damaged'"), "c" },
-		{ "'content':'xfs','suspect':true," COPIES("", ",'verdict':'Sound'"),
-		  COPIES("", ""), "" },
+		{ "'writer':'c'," COPIES("", ",'checksums':true"), "'writer':'c'," COPIES("", ""),
+		  "abc" },
 		{ COPIES("", ",'state':'Removed'"), "'copies':[{'node':'a'}]", "b" },
 		{ COPIES("", CURRENT), "'copies':[{'node':'a'}]", "" },
 	};
@@ -140,7 +136,7 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 
 		for (char node[] = "a"; node[0] <= 'c'; node[0]++)
 			if (replicated_node_may_change(&old, &next, node) !=
-			    (strcmp(node, cases[i].allowed) == 0))
+			    (strstr(cases[i].allowed, node) != NULL))
 				test_fail(__FILE__, __LINE__, "case %zu, node %s", i, node);
 	}
 }
@@ -334,6 +330,7 @@ TEST(replicated_storage, a_copy_that_is_damaged_or_cannot_grow_stays_as_it_is)
 		CHECK_OK(device_measure("v.1", &device, &bytes));
 		CHECK_INT(bytes, LAYOUT_DATA_AT + cases[i].data_bytes);
 		CHECK_OK(device_transfer("v.1", false, 0, after, sizeof(after)));
+		layout_add_checksums_id(after, 0);
 		CHECK(memcmp(label, after, sizeof(label)) == 0);
 	}
 }

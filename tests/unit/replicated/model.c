@@ -32,6 +32,16 @@ void model_corrupt(struct model *w, struct model_disk *d, int chunk)
 	d->cached[chunk] = d->durable[chunk] = -++w->writes;
 }
 
+void model_flip_bit(struct model *w, struct model_disk *d, int chunk)
+{
+	if (d->has_checksums && w->flaw != FLAW_NO_CHECKSUMS) {
+		d->summed[chunk] =
+			has_chunk(d->mismatched, chunk) ? d->summed[chunk] : d->cached[chunk];
+		d->mismatched |= 1u << chunk;
+	}
+	model_corrupt(w, d, chunk);
+}
+
 void model_cut_power(struct model *w, int machine)
 {
 	model_fail_disk(w, machine);
@@ -79,34 +89,72 @@ static void enter_phase(struct model_machine *m, int phase)
 		m->paths[g].is_done = false;
 }
 
+/* The first member that is in sync and has this chunk with the right checksum; NULL = none. */
+static const struct model_disk *find_verified(struct model *w, struct model_machine *m, int chunk)
+{
+	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		const struct model_disk *d = reach_disk(w, m, g);
+
+		if (d != NULL && m->facts.gates[g].member == MEMBER_IN_SYNC &&
+		    !has_chunk(d->mismatched, chunk))
+			return d;
+	}
+	return NULL;
+}
+
+static void mend_chunk(struct model_disk *d, int chunk, int value)
+{
+	d->cached[chunk] = d->durable[chunk] = value;
+	d->mismatched &= ~(1u << chunk);
+}
+
+/* False: its checksum is wrong, and no other member has it. */
+static bool verify_chunk(struct model *w, struct model_machine *m, size_t g, int chunk)
+{
+	struct model_disk *d = reach_disk(w, m, g);
+	const struct model_disk *good = find_verified(w, m, chunk);
+
+	if (!has_chunk(d->mismatched, chunk))
+		return true;
+	m->facts.gates[g].bad_reads++;
+	if (good != NULL)
+		mend_chunk(d, chunk, good->cached[chunk]);
+	return good != NULL;
+}
+
 static void read_chunk(struct model *w, struct model_machine *m, struct model_disk *d)
 {
 	struct model_request *r = &m->request;
 	const int value = d->misdirects_read ? -++w->writes : d->cached[r->chunk];
 
 	d->misdirects_read = false;
-	if (r->phase == COMPARE && r->is_stored &&
-	    (value != r->value || (r->chunk == 0 && d->has_inode != r->has_inode)))
-		m->facts.differing_bytes++;
 	if (r->phase == READ_FOR_COPY && value < 0)
 		w->spoiled |= 1u << r->chunk;
+	w->wrong_reads += r->phase == READ && value < 0;
 	if (r->phase == READ && r->is_of_pod && m->facts.gates[0].epoch == w->newest_epoch &&
 	    value >= 0 && value < w->synced[r->chunk])
 		w->violation = "a pod has read outdated data";
 	r->value = value;
-	r->has_inode = d->has_inode;
 	r->is_stored = true;
 }
 
 static void write_chunk(struct model *w, struct model_disk *d, int chunk, int value)
 {
 	d->cached[chunk] = value;
+	d->mismatched &= ~(1u << chunk);
 	d->unreadable &= ~(1u << chunk) | d->worn;
 	if (d->misdirects_write) {
 		model_corrupt(w, d, chunk);
 		model_corrupt(w, d, (chunk + 1) % CHUNKS);
 	}
 	d->misdirects_write = false;
+}
+
+/* md gives up a recovery at a block that it cannot read, and JOB_ARRANGE begins it again. */
+static void restart_copying(struct model_machine *m)
+{
+	m->facts.awaits_scan = true;
+	m->scanned = 0;
 }
 
 /* Returns whether the member has answered. */
@@ -143,14 +191,12 @@ static bool serve_request(struct model *w, struct model_machine *m, size_t g)
 		return false;
 	}
 	if (reads) {
-		read_chunk(w, m, d);
+		if (verify_chunk(w, m, g, r->chunk))
+			read_chunk(w, m, d);
+		else if (r->phase == READ_FOR_COPY)
+			restart_copying(m);
 	} else if (writes) {
 		write_chunk(w, d, r->chunk, r->value);
-		/* Only a resync writes to members that are in sync. */
-		if (r->phase == COPY && r->chunk == 0 &&
-		    (m->facts.array == ARRAY_RESYNCING ||
-		     m->facts.gates[g].member == MEMBER_SYNCING))
-			d->has_inode = r->has_inode;
 		r->is_stored |= m->facts.gates[g].member == MEMBER_IN_SYNC;
 	} else {
 		flush_disk(d);
@@ -224,11 +270,8 @@ static void begin_read(struct model *w, struct model_machine *m, int phase, int 
 static void continue_sync(struct model *w, struct model_machine *m)
 {
 	if (count_members(m, MEMBER_IN_SYNC) + count_members(m, MEMBER_SYNCING) < 2)
-		m->to_copy = m->to_compare = 0;
-	if (m->to_compare != 0) {
-		begin_read(w, m, COMPARE, __builtin_ctz(m->to_compare));
-		m->to_compare &= m->to_compare - 1;
-	} else if (m->to_copy == 0) {
+		m->to_copy = 0;
+	if (m->to_copy == 0) {
 		for (size_t g = 0; g < m->facts.gate_count; g++)
 			if (m->facts.gates[g].member == MEMBER_SYNCING)
 				m->facts.gates[g].member = MEMBER_IN_SYNC;
@@ -249,7 +292,7 @@ static void observe_gate(struct model *w, struct model_machine *m, size_t g)
 		path->is_broken = true;
 	}
 	gate->is_connected = !path->is_broken;
-	if (gate->state == GATE_OPEN && !w->machines[path->machine].is_stalled)
+	if (gate->state == GATE_OPEN && !w->machines[path->machine].is_stalled && !path->is_awaited)
 		gate->pending[READS] = 0; /* That of a job. */
 }
 
@@ -295,8 +338,8 @@ void model_tick(struct model *w, int machine, bool pod_writes)
 
 /* ---- jobs ---- */
 
-static const char *prepare_copy(struct model_disk *d, const struct volume_job *job,
-				int64_t *ret_bytes)
+static const char *prepare_copy(const struct model *w, struct model_disk *d,
+				const struct volume_job *job, int64_t *ret_bytes)
 {
 	*ret_bytes = COPY_BYTES_LOST;
 	if (d->number != job->number && job->origin == ORIGIN_EXISTING)
@@ -305,8 +348,7 @@ static const char *prepare_copy(struct model_disk *d, const struct volume_job *j
 		*d = (struct model_disk){ job->number,
 					  .bits = job->origin == ORIGIN_NEW_STALE ? ALL_CHUNKS : 0,
 					  .is_empty = job->origin == ORIGIN_NEW_STALE,
-					  .predecessor_has_inode =
-						  d->has_inode || d->predecessor_has_inode };
+					  .has_checksums = !w->makes_old_copies };
 	*ret_bytes = d->bytes = max(d->bytes, job->bytes);
 	return NULL;
 }
@@ -321,7 +363,9 @@ static const char *connect_copy(struct model *w, int machine, const struct volum
 		return "cannot connect";
 	ASSERT(m->facts.gate_count < REPLICATED_COPIES_MAX);
 	m->paths[m->facts.gate_count] = (struct model_path){ to };
-	m->facts.gates[m->facts.gate_count++] = (struct gate_facts){ job->epoch, job->session };
+	m->facts.gates[m->facts.gate_count++] =
+		(struct gate_facts){ job->epoch, job->session,
+				     .has_checksums = w->machines[to].disk.has_checksums };
 	return NULL;
 }
 
@@ -345,8 +389,7 @@ static bool map_chunk(struct model *w, struct model_disk *d, const struct volume
 	d->map_request = job->map_request;
 	if (d->mapped == CHUNKS)
 		return true;
-	if (d->cached[d->mapped] != 0 || (d->mapped == 0 && d->has_inode) ||
-	    has_chunk(d->unreadable, d->mapped))
+	if (d->cached[d->mapped] != 0 || has_chunk(d->unreadable, d->mapped))
 		d->map |= 1u << d->mapped;
 	d->mapped++;
 	return false;
@@ -396,9 +439,6 @@ static void add_members(struct model *w, struct model_machine *m, const struct v
 	m->facts.awaits_scan |= m->facts.array == ARRAY_RESYNCING &&
 				count_members(m, MEMBER_IN_SYNC) > 1 && m->bits != 0;
 	m->scanned = 0;
-	m->to_compare = 0;
-	if (m->facts.array == ARRAY_COMPARING)
-		m->facts.array = ARRAY_IDLE;
 	m->facts.slots = job->slots;
 	m->facts.bytes = job->bytes;
 	w->newest_epoch = max(w->newest_epoch, m->facts.gates[0].epoch);
@@ -445,13 +485,27 @@ static bool change_array(struct model *w, struct model_machine *m, const struct 
 	}
 	remove_other_gates(m, &job->members);
 	if (job->type == JOB_STOP) {
-		m->facts = (struct volume_facts){ m->facts.exported_session };
+		m->facts = (struct volume_facts){ m->facts.exported_session,
+						  m->facts.exports_checksums };
 		m->bits = m->to_copy = 0;
 		m->has_pod = false;
 	} else if (job->type == JOB_ASSEMBLE || m->facts.array >= ARRAY_IDLE) {
 		add_members(w, m, job);
 	}
 	return true;
+}
+
+static void restore_from_stale_copies(struct model *w, struct model_machine *m,
+				      struct model_disk *source)
+{
+	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		const struct model_disk *d = reach_disk(w, m, g);
+
+		for (int c = 0; d != NULL && c < CHUNKS; c++)
+			if (has_chunk(source->mismatched & m->bits, c) &&
+			    d->cached[c] == source->summed[c])
+				mend_chunk(source, c, d->cached[c]);
+	}
 }
 
 /* JOB_SCAN and JOB_REPAIR. */
@@ -469,16 +523,17 @@ static bool read_source(struct model *w, struct model_machine *m, const struct v
 		return false;
 	} else if (job->type == JOB_REPAIR) {
 		for (int c = 0; c < CHUNKS; c++)
-			if (has_chunk(d->unreadable, c))
+			if (has_chunk(d->unreadable | d->mismatched, c))
 				model_corrupt(w, d, c);
-		w->spoiled |= d->unreadable;
+		w->spoiled |= d->unreadable | d->mismatched;
+		d->mismatched = 0;
 		d->unreadable &= d->worn;
-		for (size_t g = 0; g < m->facts.gate_count && w->has_file_system; g++)
-			w->machines[m->paths[g].machine].disk.has_inode = true;
 	} else if (count_members(m, MEMBER_IN_SYNC) > 1) {
 		m->facts.awaits_scan = false;
 	} else {
-		while (m->scanned < CHUNKS && !has_chunk(d->unreadable & m->bits, m->scanned))
+		restore_from_stale_copies(w, m, d);
+		while (m->scanned < CHUNKS &&
+		       !has_chunk((d->unreadable | d->mismatched) & m->bits, m->scanned))
 			m->scanned++;
 		m->facts.awaits_scan &= m->scanned < CHUNKS;
 		if (m->facts.awaits_scan)
@@ -487,25 +542,66 @@ static bool read_source(struct model *w, struct model_machine *m, const struct v
 	return true;
 }
 
-static bool judge_copy(struct model *w, struct model_machine *m, int64_t session,
-		       struct job_result *ret)
+/* False: the read waits at the gate, or has failed. */
+static bool read_through_gate(struct model *w, struct model_machine *m, size_t g,
+			      struct job_result *ret)
 {
-	const struct model_disk *d = NULL;
+	const struct model_disk *d = reach_disk(w, m, g);
+	const bool is_unreadable = d != NULL && has_chunk(d->unreadable, m->compared);
 
+	if (m->facts.gates[g].state == GATE_FAILING)
+		ret->error = "Input/output error";
+	if (is_unreadable && !d->retries_reads)
+		m->facts.gates[g].state = GATE_HOLDING;
+	m->paths[g].is_awaited =
+		d == NULL || is_unreadable || w->machines[m->paths[g].machine].is_stalled;
+	m->facts.gates[g].pending[READS] |= m->paths[g].is_awaited;
+	return !m->paths[g].is_awaited;
+}
+
+/* One chunk for each call, between two requests of the pod. */
+static bool compare_chunk(struct model *w, struct model_machine *m, struct job_result *ret)
+{
+	const struct model_disk *first = NULL;
+	bool differs = false;
+
+	for (size_t g = 0; g < m->facts.gate_count; g++)
+		if (!read_through_gate(w, m, g, ret))
+			return ret->error != NULL;
+	if (m->request.phase != IDLE)
+		return false;
 	for (size_t g = 0; g < m->facts.gate_count; g++) {
-		if (m->facts.gates[g].session != session || m->paths[g].is_broken)
-			continue;
-		d = reach_disk(w, m, g);
-		if (d == NULL || w->machines[m->paths[g].machine].is_stalled)
-			return false;
+		const struct model_disk *d = reach_disk(w, m, g);
+
+		if (w->flaw != FLAW_NO_MENDING && !verify_chunk(w, m, g, m->compared))
+			differs = true;
+		first = first ?: d;
+		differs |= d->cached[m->compared] != first->cached[m->compared];
 	}
-	if (d == NULL)
-		ret->error = "no device";
-	else if (d->has_inode || !w->has_file_system || w->flaw == FLAW_NO_CHECK)
-		ret->bytes = VERDICT_SOUND;
-	else
-		ret->bytes = VERDICT_DAMAGED;
-	return true;
+	ret->bytes = m->differing += differs;
+	return ++m->compared == CHUNKS;
+}
+
+void model_reset_comparison(struct model_machine *m)
+{
+	m->compared = 0;
+	m->differing = 0;
+	for (size_t g = 0; g < m->facts.gate_count; g++)
+		m->paths[g].is_awaited = false;
+}
+
+static const char *add_checksums(struct model *w, struct model_machine *m, int64_t session)
+{
+	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		struct model_disk *d = reach_disk(w, m, g);
+
+		if (m->facts.gates[g].session != session || d == NULL ||
+		    !w->machines[m->paths[g].machine].facts.exports_checksums)
+			continue;
+		d->has_checksums = m->facts.gates[g].has_checksums = true;
+		return NULL;
+	}
+	return "cannot connect";
 }
 
 bool model_run_job(struct model *w, int machine, const struct volume_job *job,
@@ -520,8 +616,12 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 	case JOB_SCAN:
 	case JOB_REPAIR:
 		return read_source(w, m, job, ret);
-	case JOB_CHECK:
-		return judge_copy(w, m, job->session, ret);
+	case JOB_ADD_CHECKSUMS:
+		ret->error = add_checksums(w, m, job->session);
+		return true;
+	case JOB_EXPORT_CHECKSUMS:
+		m->facts.exports_checksums = true;
+		return true;
 	case JOB_MAP:
 		return !m->is_stalled && map_chunk(w, &m->disk, job);
 	case JOB_ABORT:
@@ -532,13 +632,12 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 	case JOB_PREPARE:
 		if (job->origin != ORIGIN_EXISTING && m->disk.number != job->number)
 			break_paths(w, machine);
-		ret->error = prepare_copy(&m->disk, job, &ret->bytes);
+		ret->error = prepare_copy(w, &m->disk, job, &ret->bytes);
 		return true;
 	case JOB_STAMP:
 		ret->bytes = m->disk.stamp + 1;
 		return true;
 	case JOB_DELETE:
-		m->disk.predecessor_has_inode = false;
 		if (job->number < m->disk.number)
 			return true;
 		m->disk = (struct model_disk){ 0 };
@@ -550,15 +649,13 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 		ret->error =
 			job->session != 0 && m->disk.number != job->number ? "no such file" : NULL;
 		m->facts.exported_session = ret->error == NULL ? job->session : 0;
+		m->facts.exports_checksums = !w->makes_old_copies;
 		return true;
 	case JOB_CONNECT:
 		ret->error = connect_copy(w, machine, job);
 		return true;
 	case JOB_COMPARE:
-		m->facts.array = ARRAY_COMPARING;
-		m->facts.differing_bytes = 0;
-		m->to_compare = ALL_CHUNKS;
-		return true;
+		return compare_chunk(w, m, ret);
 	case JOB_EJECT:
 		for (size_t g = 0; g < m->facts.gate_count; g++)
 			if (session_set_has(&job->members, m->facts.gates[g].session))

@@ -4,8 +4,8 @@
  * machines of model.h. After each tick every copy that the store calls current must have every synced
  * write on its medium. When the faults end, the volume must become healthy, with equal copies.
  *
- * A mirror cannot tell wrong data from right. The comparison must report it, and replacing that copy
- * must remove it, unless md has copied it before.
+ * Wrong data with a wrong checksum must reach no pod and no other copy. If it has the right one, the
+ * comparison must report it, and replacing that copy must remove it, unless md has copied it before.
  */
 #include "ctrl/volume/replicated/replicated_decide.h"
 #include "tests/lib/test.h"
@@ -160,9 +160,6 @@ static void run_agent(struct simulation *s, int i)
 
 	for (size_t lane = 0; lane < LANES; lane++)
 		view.is_busy[lane] = a->jobs[lane].type != JOB_NONE;
-	m->facts.is_mounted = m->has_pod;
-	for (size_t g = 0; g < m->facts.gate_count; g++)
-		m->facts.gates[g].slot = (int64_t)g;
 	volume_step(&view, &a->memory, &effects);
 	s->model.kills += effects.kills_pods && m->has_pod;
 	if ((effects.kills_pods && s->model.flaw != FLAW_NO_KILL) ||
@@ -174,6 +171,10 @@ static void run_agent(struct simulation *s, int i)
 	for (size_t g = 0; g < m->facts.gate_count; g++)
 		if (session_set_has(&effects.failed_gates, m->facts.gates[g].session))
 			m->facts.gates[g].state = GATE_FAILING;
+	if (effects.cancels[JOB_COMPARE] || a->is_inherited[LANE_COMPARE])
+		a->jobs[LANE_COMPARE].type = JOB_NONE;
+	if (a->jobs[LANE_COMPARE].type == JOB_NONE)
+		model_reset_comparison(m);
 	for (size_t lane = 0; lane < LANES; lane++) {
 		if (effects.jobs[lane].type != JOB_NONE) {
 			a->jobs[lane] = effects.jobs[lane];
@@ -293,7 +294,7 @@ static void damage_disk(struct simulation *s, int i, enum disk_fault fault, int 
 	if (fault == UNWRITABLE)
 		m->disk.unwritable |= 1u << chunk;
 	if (fault == WRONG_BIT)
-		model_corrupt(&s->model, &m->disk, chunk);
+		(happens(s, 500) ? model_flip_bit : model_corrupt)(&s->model, &m->disk, chunk);
 }
 
 static void add_fault(struct simulation *s)
@@ -351,8 +352,7 @@ static void add_fault(struct simulation *s)
 		s->agents[i].is_shutting_down = true;
 		break;
 	default: /* A new disk. A stray write could still make the old one current. */
-		if (!s->model.has_file_system && c != NULL && c->state == COPY_STALE &&
-		    c->served_session != c->session) {
+		if (c != NULL && c->state == COPY_STALE && c->served_session != c->session) {
 			cut_power(s, i);
 			s->model.machines[i].disk = (struct model_disk){ 0 };
 		}
@@ -426,7 +426,10 @@ static bool is_healed(const struct simulation *s)
 static void administer(struct simulation *s)
 {
 	struct replicated_record *r = &s->store.record;
-	const bool is_settled = replicated_count(r, COPY_CURRENT) == r->count;
+	const bool is_settled =
+		replicated_count(r, COPY_CURRENT) >= min(r->count, (size_t)r->wanted_copies);
+	/* Which of several wrong versions survives is a guess, and one that fails is not repeated for ever. */
+	const struct volume_copy *trusted = happens(s, 800) ? r->copies : r->copies + r->count - 1;
 	unsigned unreadable = ~0u;
 
 	COPIES_FOR(c, r)
@@ -436,7 +439,7 @@ static void administer(struct simulation *s)
 		struct model_disk *d = &s->model.machines[c->node[0] - 'a'].disk;
 		const bool has_wrong_data =
 			has_own_damage(s, d) ||
-			memcmp(d->cached, disk_of(s, r->copies)->cached, sizeof(d->cached)) != 0;
+			memcmp(d->cached, disk_of(s, trusted)->cached, sizeof(d->cached)) != 0;
 
 		if (c->errors >= COPY_ERRORS_MAX && c->predecessor != 0)
 			d->worn = d->unwritable = 0;
@@ -474,7 +477,7 @@ static void begin_simulation(struct simulation *s, struct arena *a, uint64_t see
 	r->wanted_copies = 2 + (int64_t)(seed % 2);
 	r->replace_after_s = seed % 3 == 0 ? 30 : 600;
 	r->compare_every_s = 100;
-	r->content = seed % 4 < 2 ? "ext4" : REPAIR_BLOCK;
+	s->model.makes_old_copies = seed % 4 < 2;
 }
 
 /* This and the next two return what went wrong, or NULL. */
@@ -648,66 +651,45 @@ static const char *simulate_restore(uint64_t seed, enum flaw flaw)
 	return await_health(&s, false);
 }
 
-static bool has_inode_anywhere(const struct simulation *s)
+static bool have_checksums(const struct replicated_record *r)
 {
-	COPIES_FOR(c, &s->store.record)
-		if (disk_of(s, c)->has_inode || disk_of(s, c)->predecessor_has_inode)
-			return true;
-	return false;
-}
-
-static bool has_inode_everywhere(const struct simulation *s)
-{
-	COPIES_FOR(c, &s->store.record)
-		if (!disk_of(s, c)->has_inode)
+	COPIES_FOR(c, r)
+		if (!c->has_checksums)
 			return false;
 	return true;
 }
 
-/* One copy has lost an inode, and nobody knows. A person is needed only once all others are stale. */
-static const char *simulate_bad_inode(uint64_t seed, enum flaw flaw)
+/* Each chunk gets a wrong bit in one copy while the pod runs, and nobody helps. */
+static const char *simulate_wrong_bits(uint64_t seed, enum flaw flaw)
 {
 	scoped_arena a = { 0 };
 	struct simulation s;
-	struct replicated_record *r = &s.store.record;
-	const uint32_t rate = (uint32_t)(seed % 5 * 10);
+	const struct replicated_record *r = &s.store.record;
+	const char *violation;
 
 	begin_simulation(&s, &a, seed, flaw);
-	r->content = "ext4";
+	s.store.record.replace_after_s = 600;
 	if (await_health(&s, false) != NULL)
 		return "the volume does not start";
-	COPIES_FOR(c, r)
-		s.model.machines[c->node[0] - 'a'].disk.has_inode = true;
-	s.model.machines[r->copies[pick(&s, (int)r->count)].node[0] - 'a'].disk.has_inode = false;
-	s.model.has_file_system = true;
-	for (int tick = 0; tick < HEALING_TICKS && s.model.violation == NULL; tick++) {
-		s.has_faults = tick < FAULTY_TICKS;
-		if (s.has_faults && happens(&s, rate))
-			add_fault(&s);
-		if (happens(&s, 80))
-			heal_machine(&s, pick(&s, MACHINES));
-		run_tick(&s, s.has_faults);
-		if (!has_inode_anywhere(&s))
-			return "a bad copy has replaced the good ones";
-		if (s.has_faults)
-			continue;
-		s.user = max(s.user, 0);
-		if (is_healed(&s) && has_inode_everywhere(&s) && !replicated_is_disputed(r))
-			return NULL;
-		if (rate == 0 || tick % 1000 != 0)
-			continue;
-		if (replicated_count_current(r, VERDICT_DAMAGED) ==
-		    replicated_count(r, COPY_CURRENT)) {
-			r->repair = r->content;
-			s.store.revision++;
-		}
-		COPIES_FOR(c, r)
-			if (r->differing_bytes > 0 && c->stale_s != 0)
-				s.replaced = c->node;
-		if (s.model.machines[s.user].facts.array == ARRAY_RESYNCING)
-			s.replaced = r->copies[pick(&s, (int)r->count)].node;
+	for (int tick = 0; !have_checksums(r); tick++) {
+		if (tick == FAULTY_TICKS)
+			return "the copies get no checksums";
+		run_tick(&s, true);
+		if (replicated_count(r, COPY_CURRENT) < (size_t)r->wanted_copies)
+			return "a copy has left for its checksums";
 	}
-	return s.model.violation ?: "the volume does not heal";
+	for (int chunk = 0; chunk < CHUNKS; chunk++) {
+		const int machine = r->copies[pick(&s, (int)r->count)].node[0] - 'a';
+
+		model_flip_bit(&s.model, &s.model.machines[machine].disk, chunk);
+		run_ticks(&s, pick(&s, 20));
+	}
+	violation = await_health(&s, false);
+	if (violation != NULL)
+		return violation;
+	if (s.model.wrong_reads > 0 || s.model.spoiled != 0)
+		return "a wrong bit has left its copy";
+	return s.model.kills > 0 ? "the pod was killed" : NULL;
 }
 
 static void run_seeds(const char *(*simulate)(uint64_t seed, enum flaw flaw), uint64_t usual)
@@ -738,14 +720,9 @@ TEST(replicated_simulation, a_new_copy_gets_the_chunks_with_data_and_no_others)
 	run_seeds(simulate_new_copy, SEEDS / 5);
 }
 
-TEST(replicated_simulation, a_bad_copy_never_replaces_a_good_one)
+TEST(replicated_simulation, wrong_bits_are_repaired_and_reach_no_pod)
 {
-	/* A third copy made from the bad one displaces the good one; a retiring copy is a resync's source. */
-	static const uint64_t rare[] = { 3832, 12588, 10424 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(rare); i++)
-		CHECK_STR(simulate_bad_inode(rare[i], FLAW_NONE) ?: "", "");
-	run_seeds(simulate_bad_inode, SEEDS / 2);
+	run_seeds(simulate_wrong_bits, SEEDS / 2);
 }
 
 TEST(replicated_simulation, synced_writes_survive_a_restore_of_the_store)
@@ -760,8 +737,8 @@ TEST(replicated_simulation, each_part_of_the_design_is_needed)
 		const char *(*simulate)(uint64_t, enum flaw) =
 			flaw >= FLAW_NO_ABORT ? simulate_one_disk : simulate_many_faults;
 
-		if (flaw == FLAW_NO_CHECK)
-			simulate = simulate_bad_inode;
+		if (flaw == FLAW_NO_CHECKSUMS || flaw == FLAW_NO_MENDING)
+			simulate = simulate_wrong_bits;
 		if (flaw == FLAW_NO_STAMPS)
 			simulate = simulate_restore;
 		while (simulate(seed, flaw) == NULL)

@@ -379,7 +379,8 @@ TEST(replicated_step, only_repeated_stalls_in_comparisons_count_as_a_bad_block)
 		struct scene s;
 
 		set_scene(&s, "a");
-		add_array(&s, i % 2 == 0 ? ARRAY_IDLE : ARRAY_COMPARING);
+		add_array(&s, ARRAY_IDLE);
+		s.view.is_busy[LANE_COMPARE] = i % 2;
 		add_second_member(&s);
 		s.record.copies[1].stalls = COPY_STALLS_MAX - 2 + i / 2;
 		stall_gate(&s, 1);
@@ -691,7 +692,7 @@ TEST(replicated_step, a_suspended_volume_is_resumed_while_other_jobs_wait_for_it
 	arena_deinit(&s.arena);
 }
 
-/* ---- checks of copies ---- */
+/* ---- differences and checksums ---- */
 
 static void add_second_source(struct scene *s)
 {
@@ -700,20 +701,14 @@ static void add_second_source(struct scene *s)
 		(struct gate_facts){ 3, 5, GATE_OPEN, MEMBER_IN_SYNC };
 }
 
-/* Runs steps, stores their records, and answers the checks of a and b. Returns a set of job types. */
-static unsigned run_checks(struct scene *s, enum copy_verdict a, enum copy_verdict b)
+/* Runs steps for 12 s and stores their records. Only flushes end. Returns a set of job types. */
+static unsigned run_steps(struct scene *s)
 {
 	unsigned started = 0;
 
-	for (int i = 0; i < 12; i++, s->view.now_ms += 2000) {
-		if (next_job(s, LANE_CHECK) == JOB_CHECK) {
-			const enum copy_verdict verdict =
-				s->effects.jobs[LANE_CHECK].session == 4 ? a : b;
-
-			end_job(s, LANE_CHECK, verdict == VERDICT_UNKNOWN ? "failed" : NULL,
-				verdict);
-		}
-		if (s->effects.jobs[LANE_ARRAY].type == JOB_FLUSH)
+	s->view.may_write = true;
+	for (int i = 0; i < 6; i++, s->view.now_ms += 2000) {
+		if (next_job(s, LANE_ARRAY) == JOB_FLUSH)
 			end_job(s, LANE_ARRAY, NULL, 0);
 		for (size_t lane = 0; lane < LANES; lane++)
 			started |= 1u << s->effects.jobs[lane].type;
@@ -727,22 +722,23 @@ static bool has_job(unsigned set, enum job_type type)
 	return (set >> type & 1) != 0;
 }
 
-TEST(replicated_check, a_stale_copy_is_overwritten_only_by_an_undisputed_one)
+static void set_pair(struct scene *s, bool has_checksums)
+{
+	set_scene(s, "a");
+	add_array(s, ARRAY_IDLE);
+	add_second_source(s);
+	s->facts.gates[0].has_checksums = s->facts.gates[1].has_checksums = has_checksums;
+}
+
+TEST(replicated_checksums, a_stale_copy_is_overwritten_only_by_an_undisputed_and_verified_one)
 {
 	static const struct {
-		const char *content;
-		bool is_suspect, differs;
-		enum copy_verdict verdict;
-		bool joins;
+		bool differs, is_recalculating, are_new, joins;
 	} cases[] = {
-		{ "ext4", false, false, VERDICT_SOUND, true },
-		{ "ext4", false, false, VERDICT_DAMAGED, false },
-		{ "ext4", false, false, VERDICT_UNKNOWN, true },
-		{ "xfs", true, false, VERDICT_SOUND, true },
-		{ "xfs", true, false, VERDICT_UNKNOWN, false },
-		{ "xfs", false, true, VERDICT_SOUND, false },
-		{ REPAIR_BLOCK, false, false, VERDICT_DAMAGED, true },
-		{ REPAIR_BLOCK, false, true, VERDICT_SOUND, false },
+		{ false, false, false, true },
+		{ true, false, false, false },
+		{ false, true, false, false },
+		{ false, true, true, true },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -750,162 +746,162 @@ TEST(replicated_check, a_stale_copy_is_overwritten_only_by_an_undisputed_one)
 
 		set_scene(&s, "a");
 		add_array(&s, ARRAY_IDLE);
-		s.record.content = cases[i].content;
-		s.record.is_suspect = cases[i].is_suspect;
 		s.record.differing_bytes = cases[i].differs;
 		s.record.copies[1].stale_s = 1;
-		if (has_job(run_checks(&s, cases[i].verdict, VERDICT_NONE), JOB_CONNECT) !=
-		    cases[i].joins)
+		s.facts.gates[0].is_recalculating = cases[i].is_recalculating;
+		s.memory.checksums.added_session = cases[i].are_new ? 4 : 0;
+		if (has_job(run_steps(&s), JOB_CONNECT) != cases[i].joins)
 			test_fail(__FILE__, __LINE__, "case %zu", i);
 		arena_deinit(&s.arena);
 	}
 }
 
-TEST(replicated_check, a_failover_waits_only_if_the_remaining_copy_is_known_to_be_damaged)
+TEST(replicated_checksums, copies_that_differ_are_neither_repaired_nor_made_equal)
 {
-	for (int i = 0; i < 4; i++) {
-		const bool is_suspect = i / 2, is_damaged = i % 2, waits = is_suspect && is_damaged;
+	for (int differs = 0; differs < 2; differs++) {
 		unsigned started;
 		struct scene s;
 
-		set_scene(&s, "a");
-		s.facts = (struct volume_facts){ .gate_count = 1, .gates = { { 3, 4 } } };
-		s.record.content = "ext4";
-		s.record.is_suspect = is_suspect;
-		s.record.copies[1].state = COPY_CURRENT;
-		s.record.copies[1].is_away = true;
-		started =
-			run_checks(&s, is_damaged ? VERDICT_DAMAGED : VERDICT_SOUND, VERDICT_NONE);
-		CHECK_INT(has_job(started, JOB_CHECK), is_suspect);
-		CHECK_INT(has_job(started, JOB_ASSEMBLE), !waits);
-		CHECK_INT(s.record.copies[1].state, waits ? COPY_CURRENT : COPY_STALE);
+		set_pair(&s, true);
+		s.facts.array = ARRAY_RESYNCING;
+		s.facts.awaits_scan = true;
+		s.record.repair = "ext4";
+		s.record.differing_bytes = differs;
+		started = run_steps(&s);
+		CHECK_INT(has_job(started, JOB_REPAIR), !differs);
+		CHECK_INT(has_job(started, JOB_SCAN), !differs);
+		CHECK_INT(s.record.repair[0] == '\0', differs);
 		arena_deinit(&s.arena);
 	}
 }
 
-TEST(replicated_check, after_an_error_pods_are_killed_only_in_favour_of_a_sound_copy)
+TEST(replicated_checksums, are_added_to_one_member_at_a_time_and_only_beside_another)
 {
-	for (enum copy_verdict a = VERDICT_SOUND; a <= VERDICT_UNKNOWN; a++) {
-		for (enum copy_verdict b = VERDICT_SOUND; b <= VERDICT_UNKNOWN; b++) {
-			struct scene s;
+	enum { NOTHING, OTHER_IS_STALE, OTHER_RETIRES, OTHER_IS_BUSY, RESYNC, OBSTACLES };
 
-			set_scene(&s, "a");
-			add_array(&s, ARRAY_IDLE);
-			add_second_source(&s);
-			s.record.content = "ext4";
-			s.facts.is_mounted = true;
-			s.facts.errors = 1;
-			CHECK(has_job(run_checks(&s, a, b), JOB_CHECK));
-			CHECK_INT(s.effects.kills_pods, a == VERDICT_DAMAGED && b == VERDICT_SOUND);
-			CHECK_INT(s.record.is_suspect, a != VERDICT_SOUND || b != VERDICT_SOUND);
-			CHECK(s.memory.check.state != CHECK_PASSED);
-			arena_deinit(&s.arena);
-		}
+	for (int obstacle = NOTHING; obstacle < OBSTACLES; obstacle++) {
+		struct scene s;
+
+		set_pair(&s, false);
+		if (obstacle == OTHER_IS_STALE)
+			s.facts.gates[1].member = MEMBER_SYNCING;
+		s.record.copies[1].is_retiring = obstacle == OTHER_RETIRES;
+		s.facts.gates[1].is_recalculating = obstacle == OTHER_IS_BUSY;
+		s.facts.array = obstacle == RESYNC ? ARRAY_RESYNCING : ARRAY_IDLE;
+		CHECK_INT(has_job(run_steps(&s), JOB_ADD_CHECKSUMS), obstacle == NOTHING);
+		arena_deinit(&s.arena);
 	}
 }
 
-TEST(replicated_check, damaged_copies_are_mounted_and_repaired_only_if_they_are_equal)
+TEST(replicated_checksums, a_node_that_offers_none_stops_neither_the_other_copy_nor_a_comparison)
 {
-	static const struct {
-		enum copy_verdict other;
-		bool is_comparing, differs, repairs;
-	} cases[] = {
-		{ VERDICT_DAMAGED, false, false, true },
-		{ VERDICT_DAMAGED, true, false, false },
-		{ VERDICT_DAMAGED, false, true, false },
-		{ VERDICT_SOUND, false, false, false },
-	};
+	struct scene s;
 
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+	set_pair(&s, false);
+	s.record.is_comparing = true;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_FLUSH);
+	end_job(&s, LANE_ARRAY, NULL, 0);
+	for (int attempt = 0; attempt < 4; attempt++, s.view.now_ms += 10000) {
+		CHECK_INT(next_job(&s, LANE_ARRAY), JOB_ADD_CHECKSUMS);
+		CHECK_INT(s.effects.jobs[LANE_ARRAY].session, 5 - attempt % 2);
+		CHECK_INT(s.effects.jobs[LANE_COMPARE].type, JOB_NONE);
+		end_job(&s, LANE_ARRAY, "refused", 0);
+		CHECK_INT(next_job(&s, LANE_COMPARE), JOB_COMPARE);
+		CHECK_STR(s.effects.record.writer_problem, "");
+	}
+	next_job(&s, LANE_ARRAY);
+	end_job(&s, LANE_ARRAY, NULL, 0);
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_FLUSH); /* It writes the mark. */
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_checksums, an_older_export_gets_them_without_a_new_session)
+{
+	struct scene s;
+
+	set_scene(&s, "b");
+	s.facts.exported_session = 4;
+	CHECK_INT(next_job(&s, LANE_STORAGE), JOB_PREPARE);
+	CHECK_INT(s.effects.jobs[LANE_EXPORT].type, JOB_NONE);
+	end_job(&s, LANE_STORAGE, NULL, SIZE);
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_EXPORT_CHECKSUMS);
+	CHECK(s.effects.jobs[LANE_EXPORT].address.len > 0);
+	s.facts.exports_checksums = true;
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_checksums, a_new_bad_read_is_reported_and_causes_one_comparison)
+{
+	struct scene s;
+
+	set_pair(&s, true);
+	s.view.wall_s = 7;
+	s.facts.gates[1].bad_reads = 3;
+	CHECK(!has_job(run_steps(&s), JOB_COMPARE));
+	CHECK(s.record.copies[0].has_checksums && s.record.copies[1].damaged_s == 0);
+	s.facts.gates[1].bad_reads++;
+	CHECK(has_job(run_steps(&s), JOB_COMPARE));
+	CHECK(s.record.copies[0].damaged_s == 0 && s.record.copies[1].damaged_s == 7);
+	s.facts.gates[0].bad_reads++;
+	end_job(&s, LANE_COMPARE, NULL, 0);
+	CHECK(!has_job(run_steps(&s), JOB_COMPARE));
+	CHECK(!s.record.is_comparing && s.record.copies[0].damaged_s == 7);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_checksums, a_master_that_drops_the_report_gets_it_only_now_and_then)
+{
+	int reports = 0;
+	struct scene s;
+
+	set_pair(&s, true);
+	run_steps(&s);
+	s.record.copies[0].has_checksums = false;
+	for (int step = 0; step < 100; step++, s.view.now_ms += 100) {
+		next_job(&s, LANE_ARRAY);
+		reports += s.effects.record.copies[0].has_checksums;
+	}
+	CHECK_INT(reports, 2);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_checksums, an_assembly_waits_five_seconds_for_a_recalculation)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	s.facts = (struct volume_facts){ .gate_count = 1,
+					 .gates = { { 3, 4, .is_recalculating = true } } };
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_NONE);
+	s.view.now_ms += 4999;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_NONE);
+	s.view.now_ms++;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_ASSEMBLE);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_checksums, a_last_copy_that_fails_in_a_recalculation_starts_without_them)
+{
+	for (int is_connected = 0; is_connected < 2; is_connected++) {
 		struct scene s;
 
 		set_scene(&s, "a");
 		add_array(&s, ARRAY_IDLE);
-		add_second_source(&s);
-		s.record.content = s.record.repair = "ext4";
-		s.record.is_suspect = true;
-		s.record.is_comparing = cases[i].is_comparing;
-		s.record.differing_bytes = cases[i].differs;
-		CHECK_INT(has_job(run_checks(&s, VERDICT_DAMAGED, cases[i].other), JOB_REPAIR),
-			  cases[i].repairs);
-		CHECK_INT(s.record.repair[0] == '\0', cases[i].differs);
-		CHECK_INT(volume_is_undecided(&s.record), !cases[i].repairs);
+		s.facts.gates[0] = (struct gate_facts){ 3,
+							4,
+							GATE_HOLDING,
+							MEMBER_IN_SYNC,
+							.is_connected = is_connected,
+							.is_recalculating = true };
+		CHECK_INT(next_job(&s, LANE_ARRAY), JOB_STOP);
+		s.facts = (struct volume_facts){ .exported_session = 4, .exports_checksums = true };
+		s.memory.writer = WRITER_WORKING;
+		s.memory.taken_epoch = 3;
+		CHECK_INT(next_job(&s, LANE_ARRAY), JOB_CONNECT);
+		CHECK_INT(s.effects.jobs[LANE_ARRAY].skips_checksums, is_connected);
 		arena_deinit(&s.arena);
 	}
-}
-
-static void set_mounted_pair(struct scene *s, enum array_state state)
-{
-	set_scene(s, "a");
-	add_array(s, state);
-	add_second_source(s);
-	s->record.content = "xfs";
-	s->facts.is_mounted = true;
-	s->facts.awaits_scan = state == ARRAY_RESYNCING;
-}
-
-TEST(replicated_check, a_resync_waits_for_a_check_of_the_copy_that_md_reads)
-{
-	static const struct {
-		const char *holder; /* Of session 4; the writer is a. */
-		int64_t slot, checked;
-		bool reads_array;
-	} cases[] = {
-		{ "a", 0, 4, true },
-		{ "a", 1, 4, false },
-		{ "c", 0, 4, true },
-		{ "c", 1, 5, true },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct scene s;
-
-		set_mounted_pair(&s, ARRAY_RESYNCING);
-		s.record.copies[0].node = cases[i].holder;
-		s.facts.gates[0].slot = cases[i].slot;
-		s.facts.gates[1].slot = 1 - cases[i].slot;
-		s.memory.retries[JOB_CHECK].delay_ms = 250; /* From the check of another copy. */
-		CHECK_INT(next_job(&s, LANE_CHECK), JOB_CHECK);
-		CHECK_INT(s.effects.jobs[LANE_CHECK].session, cases[i].checked);
-		CHECK_INT(s.effects.jobs[LANE_CHECK].reads_array, cases[i].reads_array);
-		end_job(&s, LANE_CHECK, NULL, VERDICT_SOUND);
-		CHECK(has_job(run_checks(&s, VERDICT_DAMAGED, VERDICT_DAMAGED), JOB_SCAN));
-		arena_deinit(&s.arena);
-	}
-}
-
-TEST(replicated_check, a_verdict_lasts_until_the_slot_of_a_retired_copy_is_gone)
-{
-	struct scene s;
-
-	set_mounted_pair(&s, ARRAY_IDLE);
-	s.record.copies[1].is_retiring = true;
-	run_checks(&s, VERDICT_SOUND, VERDICT_NONE);
-	CHECK_INT(s.record.copies[1].state, COPY_STALE);
-	CHECK_INT(s.record.copies[0].verdict, VERDICT_SOUND);
-	s.record.count = s.facts.gate_count = s.facts.slots = 1;
-	run_checks(&s, VERDICT_SOUND, VERDICT_NONE);
-	CHECK_INT(s.record.copies[0].verdict, VERDICT_NONE);
-	arena_deinit(&s.arena);
-}
-
-TEST(replicated_check, a_sick_xfs_with_sound_copies_is_checked_once_for_each_mount)
-{
-	struct scene s;
-
-	set_mounted_pair(&s, ARRAY_IDLE);
-	for (int mount = 0; mount < 2; mount++) {
-		int rounds = 0;
-
-		for (int minute = 0; minute < 60; minute++, s.view.now_ms += 60000) {
-			s.facts.is_mounted = minute > 0;
-			if (next_job(&s, LANE_MOUNT) == JOB_PROBE)
-				end_job(&s, LANE_MOUNT, NULL, VERDICT_DAMAGED);
-			rounds += has_job(run_checks(&s, VERDICT_SOUND, VERDICT_SOUND), JOB_CHECK);
-		}
-		CHECK_INT(rounds, 1);
-	}
-	arena_deinit(&s.arena);
 }
 
 TEST(replicated_step, a_loop_device_of_an_earlier_agent_is_renewed_while_all_copies_work)
@@ -919,7 +915,6 @@ TEST(replicated_step, a_loop_device_of_an_earlier_agent_is_renewed_while_all_cop
 		add_array(&s, ARRAY_IDLE);
 		if (obstacle != OTHER_IS_STALE)
 			add_second_source(&s);
-		s.record.content = REPAIR_BLOCK;
 		s.record.differing_bytes = obstacle == COPIES_DIFFER;
 		s.memory.own_session = obstacle == MADE_BY_THIS_AGENT ? 4 : 0;
 		s.facts.gates[0].is_loop = true;

@@ -160,7 +160,6 @@ TEST(replicated_transport, an_outdated_session_ends_only_while_another_copy_serv
 
 		r.writer = r.wanted_writer = "a";
 		r.epoch = 3;
-		r.content = REPAIR_BLOCK;
 		add_copy(&a, &r, CLEAR);
 		add_copy(&a, &r, CLEAR);
 		volume_step(&v, &m, &effects);

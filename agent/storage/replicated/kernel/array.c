@@ -84,8 +84,6 @@ static enum array_state read_state(const struct kernel_volume *k)
 		return ARRAY_INACTIVE;
 	if (strcmp(action, "frozen") == 0)
 		return ARRAY_FROZEN;
-	if (strcmp(action, "check") == 0)
-		return ARRAY_COMPARING;
 	if (!reads_as(k, "resync_start", "none"))
 		return ARRAY_RESYNCING;
 	return strcmp(action, "idle") == 0 ? ARRAY_IDLE : ARRAY_RECOVERING;
@@ -99,7 +97,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
 		gate_observe_requests(k, g);
-		g->facts.slot = sysfs_number(k->a, member_dir(k, g), "slot");
+		g->facts.bad_reads += sysfs_number(k->a, member_dir(k, g), "errors");
 		ret->gates[ret->gate_count++] = g->facts;
 		ret->slots += g->facts.member == MEMBER_IN_SYNC;
 	}
@@ -108,7 +106,6 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 	ret->is_write_pending = reads_as(k, "array_state", "write-pending");
 	ret->slots += sysfs_number(k->a, md_dir(k), "degraded");
 	ret->bytes = read_bytes(k);
-	ret->differing_bytes = sysfs_number(k->a, md_dir(k), "mismatch_cnt") * 512;
 	ret->awaits_scan = !reads_as(k, "sync_max", "max");
 	if (ret->awaits_scan)
 		ret->scanned_ahead_bytes = (sysfs_number(k->a, md_dir(k), "sync_max") -
@@ -128,21 +125,7 @@ struct err *array_mark_active(const struct kernel_volume *k)
 
 /* ---- stamps and bitmaps ---- */
 
-static struct err *transfer(const struct kernel_volume *k, const struct gate *g, bool writes,
-			    int64_t at, void *data, size_t len)
-{
-	const char *device = arena_printf(k->a, "/dev/%s", g->device);
-	scoped_err struct err *e = device_transfer(device, writes, at, data, len);
-
-	if (e == NULL)
-		return NULL;
-	/* An error of the medium passes the gate. The request now waits there like after any other. */
-	TRY(gate_hold(k, g));
-	return device_transfer(device, writes, at, data, len);
-}
-
-/* The gates of the job's members. */
-static struct err *list_wanted(const struct kernel_volume *k, struct gates *ret)
+struct err *array_list_wanted(const struct kernel_volume *k, struct gates *ret)
 {
 	const struct session_set *wanted = &k->request->job.members;
 	struct gates all;
@@ -161,8 +144,15 @@ static struct err *read_stamp(const struct kernel_volume *k, const struct gate *
 			      struct layout_stamp *ret)
 {
 	uint8_t block[LAYOUT_BLOCK];
+	struct err *e = gate_transfer(k, g, false, LAYOUT_STAMP_AT, block, sizeof(block));
+	const char *disk = gate_raw_disk(k, g);
 
-	TRY(transfer(k, g, false, LAYOUT_STAMP_AT, block, sizeof(block)));
+	/* The numbers take so little of the block that a wrong bit is almost always elsewhere. */
+	if (e != NULL && e->eno == EILSEQ && disk != NULL) {
+		err_free(e);
+		e = device_transfer(disk, false, LAYOUT_STAMP_AT, block, sizeof(block));
+	}
+	TRY(e);
 	*ret = layout_read_stamp(block);
 	return NULL;
 }
@@ -186,9 +176,12 @@ static struct err *write_stamps(const struct kernel_volume *k, const struct gate
 {
 	uint8_t block[LAYOUT_BLOCK];
 
-	layout_write_stamp(block, stamp);
-	GATES_FOR(g, members)
-		TRY(transfer(k, g, true, LAYOUT_STAMP_AT, block, sizeof(block)));
+	GATES_FOR(g, members) {
+		layout_write_stamp(block, stamp);
+		if (g->facts.has_checksums)
+			layout_mark_checksummed(block);
+		TRY(gate_transfer(k, g, true, LAYOUT_STAMP_AT, block, sizeof(block)));
+	}
 	return NULL;
 }
 
@@ -198,7 +191,7 @@ struct err *array_flush(const struct kernel_volume *k)
 	struct layout_stamp stamp;
 	struct gates members;
 
-	TRY(list_wanted(k, &members));
+	TRY(array_list_wanted(k, &members));
 	TRY(read_highest_stamp(k, &members, &stamp));
 	stamp.number++;
 	TRY(write_stamps(k, &members, stamp));
@@ -223,6 +216,27 @@ static struct err *check_stamps(const struct kernel_volume *k, const struct gate
 	return NULL;
 }
 
+/* A block with a wrong checksum counts as having all bits set. */
+static struct err *read_bitmap(const struct kernel_volume *k, const struct gate *g, uint8_t *bitmap)
+{
+	size_t step = LAYOUT_BITMAP_BYTES;
+
+	for (size_t at = 0; at < LAYOUT_BITMAP_BYTES;) {
+		struct err *e = gate_transfer(k, g, false, LAYOUT_BITMAP_AT + (int64_t)at,
+					      bitmap + at, step);
+
+		if (e != NULL && e->eno != EILSEQ)
+			return e;
+		if (e != NULL)
+			memset(bitmap + at, 0xff, step);
+		if (e == NULL || step == LAYOUT_BLOCK)
+			at += step;
+		step = LAYOUT_BLOCK;
+		err_free(e);
+	}
+	return NULL;
+}
+
 /* Adds their bits to `merged`. */
 static struct err *read_bitmaps(const struct kernel_volume *k, const struct gates *members,
 				uint8_t *merged)
@@ -230,7 +244,7 @@ static struct err *read_bitmaps(const struct kernel_volume *k, const struct gate
 	uint8_t *one = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
 
 	GATES_FOR(g, members) {
-		TRY(transfer(k, g, false, LAYOUT_BITMAP_AT, one, LAYOUT_BITMAP_BYTES));
+		TRY(read_bitmap(k, g, one));
 		layout_merge_bits(merged, one);
 	}
 	return NULL;
@@ -246,7 +260,7 @@ static struct err *merge_bitmaps(const struct kernel_volume *k, const struct gat
 	layout_clear_bits_beyond(merged, bytes);
 	layout_write_bitmap_superblock(merged, bytes);
 	GATES_FOR(g, members)
-		TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, merged, LAYOUT_BITMAP_BYTES));
+		TRY(gate_transfer(k, g, true, LAYOUT_BITMAP_AT, merged, LAYOUT_BITMAP_BYTES));
 	return NULL;
 }
 
@@ -276,14 +290,14 @@ static struct err *apply_data_map(const struct kernel_volume *k, const struct ga
 {
 	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES), *map = NULL;
 
-	TRY(transfer(k, g, false, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
+	TRY(read_bitmap(k, g, bitmap));
 	if (!layout_is_marked_empty(bitmap))
 		return NULL;
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
 	if (session_set_has(&k->request->job.mapped, g->facts.session))
 		map = data_map_read(k, sources, current);
 	layout_clear_bits_beyond(map ?: bitmap, k->request->job.bytes);
-	TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, map ?: bitmap, LAYOUT_BITMAP_BYTES));
+	TRY(gate_transfer(k, g, true, LAYOUT_BITMAP_AT, map ?: bitmap, LAYOUT_BITMAP_BYTES));
 	return write_stamps(k, &(struct gates){ 1, { *g } },
 			    (struct layout_stamp){ current.oldest, current.oldest });
 }
@@ -299,7 +313,7 @@ static struct err *import_bits(const struct kernel_volume *k, const struct gates
 	TRY(read_stamp(k, g, &own));
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
 	if (layout_bitmaps_suffice(current, own))
-		TRY(transfer(k, g, false, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
+		TRY(read_bitmap(k, g, bitmap));
 	return set_bits(k, bitmap);
 }
 
@@ -309,7 +323,7 @@ static struct err *reset_bits(const struct kernel_volume *k, const struct gate *
 	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
 
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
-	TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
+	TRY(gate_transfer(k, g, true, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
 	TRY(write_stamps(k, &(struct gates){ 1, { *g } }, (struct layout_stamp){ 0 }));
 	return set_bits(k, bitmap);
 }
@@ -354,8 +368,10 @@ static struct err *set_rate(const struct kernel_volume *k)
 }
 
 /* The kernel passes a member's limits on to the array whenever one is added. */
-static struct err *tune_array(const struct kernel_volume *k)
+struct err *array_tune(const struct kernel_volume *k)
 {
+	/* After 20 repairs md would drop the copy, whose good blocks the others may need. */
+	TRY(sysfs_write(md_dir(k), "max_read_errors", "%d", INT_MAX));
 	/* A discard would give the allocated space of the copies back. */
 	if (sysfs_number(k->a, disk_dir(k), "queue/discard_max_bytes") != 0)
 		TRY(sysfs_write(disk_dir(k), "queue/discard_max_bytes", "0"));
@@ -458,7 +474,7 @@ struct err *array_assemble(const struct kernel_volume *k)
 	struct gates members;
 
 	TRY(remove_array(k));
-	TRY(list_wanted(k, &members));
+	TRY(array_list_wanted(k, &members));
 	TRY(check_stamps(k, &members));
 	TRY(merge_bitmaps(k, &members, job->bytes));
 	TRY(create_array(k));
@@ -477,7 +493,6 @@ struct err *array_assemble(const struct kernel_volume *k)
 
 struct err *array_stop(const struct kernel_volume *k)
 {
-	TRY(check_remove_device(k));
 	TRY(top_remove(k));
 	TRY(remove_array(k));
 	return gates_remove_others(k, &(struct session_set){ 0 });
@@ -489,7 +504,7 @@ struct err *array_eject(const struct kernel_volume *k)
 {
 	struct gates members;
 
-	TRY(list_wanted(k, &members));
+	TRY(array_list_wanted(k, &members));
 	GATES_FOR(g, &members) {
 		/* The kernel answers EBUSY for ever once its last member has had an error. */
 		struct err *e = sysfs_write(member_dir(k, g), "state", "faulty");
@@ -613,7 +628,7 @@ static struct err *grow_with_resync(const struct kernel_volume *k, const struct 
 	return sysfs_write(md_dir(k), "array_size", "default");
 }
 
-/* Before the array copies, JOB_SCAN reads a sole source, and JOB_CHECK judges one of several. */
+/* Before the array copies, JOB_SCAN reads a sole source, and a resync waits while copies differ. */
 static struct err *limit_copying(const struct kernel_volume *k, const struct gates *sources,
 				 size_t members)
 {
@@ -682,10 +697,10 @@ struct err *array_arrange(const struct kernel_volume *k)
 	/* Only a resync clears the bits that were kept for the empty slot. */
 	if (slots > job->slots)
 		TRY(sysfs_write(md, "resync_start", "0"));
-	TRY(list_wanted(k, &members));
+	TRY(array_list_wanted(k, &members));
 	TRY(grow_with_resync(k, &members));
 	TRY(add_stale_members(k, &members));
-	TRY(tune_array(k));
+	TRY(array_tune(k));
 	return sysfs_write(md, "sync_action", "idle");
 }
 
@@ -701,11 +716,4 @@ struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk)
 	if (chunk >= layout_chunks(k->request->job.bytes) || reads_as(k, "sync_max", "max"))
 		return sysfs_write(md_dir(k), "sync_max", "max");
 	return sysfs_write(md_dir(k), "sync_max", "%lld", (long long)(chunk * LAYOUT_CHUNK / 512));
-}
-
-struct err *array_compare(const struct kernel_volume *k)
-{
-	TRY(set_rate(k));
-	TRY(sysfs_write(md_dir(k), "sync_min", "0")); /* An interrupted check would continue. */
-	return sysfs_write(md_dir(k), "sync_action", "check");
 }

@@ -14,7 +14,8 @@
 #define SCAN_BYTES_MAX (INT64_C(1) << 30)
 
 struct disk_reader {
-	const char *device;
+	struct gate gate;
+	const char *device, *raw_device;
 	uint8_t *buffer; /* PIECE_BYTES, aligned for direct I/O. */
 };
 
@@ -22,15 +23,15 @@ static struct err *find_source(const struct kernel_volume *k, struct disk_reader
 {
 	struct gates all;
 
-	*ret = (struct disk_reader){ "", device_new_piece(k->a) };
+	*ret = (struct disk_reader){ .buffer = device_new_piece(k->a) };
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
-		const char *disk = gate_disk(k, g);
-
-		if (g->facts.member == MEMBER_IN_SYNC && disk != NULL) {
-			ret->device = disk;
+		ret->gate = *g;
+		ret->device = gate_disk(k, g);
+		ret->raw_device = gate_raw_disk(k, g);
+		if (g->facts.member == MEMBER_IN_SYNC && ret->device != NULL &&
+		    ret->raw_device != NULL)
 			return NULL;
-		}
 	}
 	return err_new(ERR_NOT_FOUND, "a device of %s has disappeared", k->array);
 }
@@ -52,9 +53,63 @@ static struct err *skip_readable(const struct disk_reader *r, int64_t *at, int64
 		else if (*at >= suspect_end)
 			suspect_end = *at + bytes;
 		else /* If the label fails too, the cause is not in this block. */
-			return device_transfer(r->device, false, 0, r->buffer, LAYOUT_BLOCK);
+			return device_transfer(r->raw_device, false, 0, r->buffer, LAYOUT_BLOCK);
 	}
 	return NULL;
+}
+
+/* No pod may write meanwhile. A block that one has written since it failed is readable again. */
+static struct err *restore_if_unchanged(const struct kernel_volume *k,
+					const struct disk_reader *source,
+					uint8_t block[LAYOUT_BLOCK], int64_t at)
+{
+	uint8_t wanted[CHECKSUM_BYTES], found[CHECKSUM_BYTES];
+	scoped_err struct err *unreadable =
+		device_transfer(source->device, false, at, source->buffer, LAYOUT_BLOCK);
+
+	if (unreadable == NULL)
+		return NULL;
+	TRY(device_flush(source->device));
+	TRY(integrity_read_checksum(k, &source->gate, at, wanted));
+	checksum_compute(block, at, found);
+	if (memcmp(wanted, found, sizeof(found)) != 0)
+		return NULL;
+	return device_transfer(source->device, true, at, block, LAYOUT_BLOCK);
+}
+
+/* A copy that catches up still has the right data if that has the checksum of the bad block. */
+static struct err *restore_from_stale_copy(const struct kernel_volume *k, const struct gates *all,
+					   const struct disk_reader *source, int64_t at)
+{
+	if (!source->gate.facts.has_checksums)
+		return NULL;
+	GATES_FOR(g, all) {
+		const char *disk = gate_raw_disk(k, g);
+		scoped_err struct err *e = NULL;
+		uint8_t block[LAYOUT_BLOCK];
+		scoped_fd lock = -1;
+
+		if (g->facts.member != MEMBER_SYNCING || disk == NULL ||
+		    (e = device_transfer(disk, false, LAYOUT_DATA_AT + at, block, sizeof(block))) !=
+			    NULL)
+			continue;
+		TRY(top_pause(k, &lock));
+		e = restore_if_unchanged(k, source, block, LAYOUT_DATA_AT + at);
+		TRY(top_update_locked(k));
+	}
+	return NULL;
+}
+
+/* The same as skip_readable, but past the blocks that can be restored. */
+static struct err *skip_restorable(const struct kernel_volume *k, const struct gates *all,
+				   const struct disk_reader *source, int64_t *at, int64_t end)
+{
+	for (int64_t tried = -1;; tried = *at) {
+		TRY(skip_readable(source, at, end));
+		if (*at == end || *at == tried)
+			return NULL;
+		TRY(restore_from_stale_copy(k, all, source, *at));
+	}
 }
 
 /* Reads as much as the array copies in two seconds, so that other jobs get their turn. */
@@ -70,7 +125,7 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all)
 		in_sync += g->facts.member == MEMBER_IN_SYNC;
-	if (in_sync > 1) /* The array has only waited for JOB_CHECK. */
+	if (in_sync > 1) /* The array has only waited for the end of a difference. */
 		return array_raise_copy_limit(k, layout_chunks(job->bytes));
 	TRY(find_source(k, &source));
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES); /* Stays if the bitmap is unreadable. */
@@ -83,7 +138,7 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 		if (!layout_has_bit(bitmap, chunk))
 			continue;
 		TRY(array_raise_copy_limit(k, chunk));
-		TRY(skip_readable(&source, &at, end));
+		TRY(skip_restorable(k, &all, &source, &at, end));
 		if (at < end) {
 			*ret_unreadable_end = at + LAYOUT_BLOCK;
 			return err_new(ERR_IO, "the current copy cannot be read at byte %lld",

@@ -20,7 +20,7 @@ static uint8_t *new_full_map(struct arena *a)
  */
 static void clear_unwritten(const struct kernel_volume *k, uint8_t *map)
 {
-	const char *file = storage_direct_file(k);
+	const char *file = storage_direct_file(k, PART_DATA);
 	scoped_fd fd = file != NULL ? open(file, O_RDONLY | O_CLOEXEC) : -1;
 	const int64_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) - LAYOUT_DATA_AT : 0;
 	const int64_t chunks = min(size, REPLICATED_BYTES_MAX) / LAYOUT_CHUNK;
@@ -76,7 +76,7 @@ uint8_t *data_map_read(const struct kernel_volume *k, const struct gates *source
 	uint8_t *map = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
 
 	GATES_FOR(g, sources) {
-		const char *disk = gate_disk(k, g);
+		const char *disk = gate_raw_disk(k, g);
 		scoped_err struct err *e = NULL;
 
 		if (disk == NULL || g->facts.session > request)

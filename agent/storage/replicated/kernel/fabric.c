@@ -48,9 +48,11 @@ static bool is_own(const struct kernel_volume *k)
 	return k->request->job.address.len == 0;
 }
 
-static const char *name_subsystem(const struct kernel_volume *k)
+/* A second namespace would be simpler, but a writer of an earlier release could take it for the copy. */
+static const char *name_subsystem(const struct kernel_volume *k, enum copy_part part)
 {
-	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s%s-%lld", k->id, is_own(k) ? OWN : "",
+	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s%s%s-%lld", k->id, is_own(k) ? OWN : "",
+			    part == PART_CHECKSUMS ? STORAGE_CHECKSUMS : "",
 			    (long long)k->request->job.session);
 }
 
@@ -79,18 +81,24 @@ static bool has_subsystem(struct arena *a, const char *dir, const char *name)
 
 bool fabric_has_own(const struct kernel_volume *k)
 {
-	return has_subsystem(k->a, NVMET, name_subsystem(k));
+	return has_subsystem(k->a, NVMET, name_subsystem(k, PART_DATA));
 }
 
 int64_t fabric_exported(const struct kernel_volume *k, const char *address, int64_t port)
 {
 	scoped_glob all = find_subsystems(k);
-	const char *name, *dir;
+	const char *name = NULL, *dir;
+	size_t count = 0;
 	bool is_whole;
 
-	if (all.gl_pathc != 1)
+	for (size_t i = 0; i < all.gl_pathc; i++) {
+		if (strstr(all.gl_pathv[i], STORAGE_CHECKSUMS) != NULL)
+			continue;
+		name = strrchr(all.gl_pathv[i], '/') + 1;
+		count++;
+	}
+	if (count != 1)
 		return all.gl_pathc == 0 ? 0 : EXPORT_BROKEN;
-	name = strrchr(all.gl_pathv[0], '/') + 1;
 	dir = port_dir(k->a, port, strstr(name, OWN) != NULL);
 	if (strstr(name, OWN) != NULL) /* An array may use it while the record is unknown. */
 		is_whole = port == 0 || has_subsystem(k->a, dir, name);
@@ -98,6 +106,15 @@ int64_t fabric_exported(const struct kernel_volume *k, const char *address, int6
 		is_whole = strcmp(sysfs_read(k->a, dir, "addr_traddr"), address) == 0 &&
 			   has_subsystem(k->a, dir, name);
 	return is_whole ? session_of(name) : EXPORT_BROKEN;
+}
+
+bool fabric_exports_checksums(const struct kernel_volume *k)
+{
+	scoped_glob links = find_paths(arena_printf(
+		k->a, NVMET "/ports/*/subsystems/" SUBSYSTEM_PREFIX "%s*" STORAGE_CHECKSUMS "-*",
+		k->id));
+
+	return links.gl_pathc > 0;
 }
 
 static struct err *remove_entry(const char *path)
@@ -185,20 +202,42 @@ static struct err *make_tcp_port(const char *port, const char *address, unsigned
 	return sysfs_write(port, "addr_trsvcid", "%u", number);
 }
 
-static struct err *add_export(const struct kernel_volume *k)
+static struct err *add_part(const struct kernel_volume *k, enum copy_part part)
 {
-	const struct volume_job *job = &k->request->job;
-	const char *port = port_dir(k->a, job->port, is_own(k)), *path = storage_direct_file(k);
+	const char *path = storage_direct_file(k, part);
 	uint8_t block[LAYOUT_BLOCK];
 
 	if (path == NULL)
-		TRY(storage_attach(k, &path));
+		TRY(storage_attach(k, part, &path));
 	/* A stalled disk keeps this job waiting, and not the writer. */
 	err_free(device_transfer(path, false, 0, block, sizeof(block)));
-	TRY(add_subsystem(k, name_subsystem(k), path));
+	return add_subsystem(k, name_subsystem(k, part), path);
+}
+
+struct err *fabric_export_checksums(const struct kernel_volume *k)
+{
+	const char *name = name_subsystem(k, PART_CHECKSUMS);
+
+	TRY(storage_require_checksums(k));
+	if (has_subsystem(k->a, NVMET, name)) /* From an attempt that has failed. */
+		TRY(remove_subsystem(k->a, arena_printf(k->a, NVMET "/subsystems/%s", name)));
+	TRY(add_part(k, PART_CHECKSUMS));
+	return open_port(k->a, port_dir(k->a, k->request->job.port, is_own(k)), name);
+}
+
+/* The data comes last: a writer that reaches it but not the checksums continues without them. */
+static struct err *add_export(const struct kernel_volume *k)
+{
+	const struct volume_job *job = &k->request->job;
+	const char *port = port_dir(k->a, job->port, is_own(k));
+	scoped_err struct err *no_checksums = storage_require_checksums(k);
+
+	TRY(add_part(k, PART_DATA));
 	TRY(make_tcp_port(port, is_own(k) ? FILTER_OWN_ADDRESS : arena_ip_text(k->a, &job->address),
 			  job->port));
-	return open_port(k->a, port, name_subsystem(k));
+	if (no_checksums == NULL)
+		TRY(fabric_export_checksums(k));
+	return open_port(k->a, port, name_subsystem(k, PART_DATA));
 }
 
 struct err *fabric_export(const struct kernel_volume *k)
@@ -283,10 +322,10 @@ bool fabric_is_loop(const struct kernel_volume *k, const char *path)
  * Deleting a controller would wait for its requests, and resetting it would connect again. But the
  * kernel gives up a connection at the first timeout, so this sends a command that gets no answer.
  */
-static struct err *abort_connection(struct arena *a, const struct gate *g)
+static struct err *abort_connection(struct arena *a, const struct gate *g, const char *disk)
 {
 	struct nvme_admin_cmd command = { .opcode = ASYNC_EVENT_REQUEST, .timeout_ms = 1 };
-	const char *controller = find_controller(a, g->path);
+	const char *controller = find_controller(a, disk);
 	scoped_fd fd = -1;
 
 	if (controller == NULL || strcmp(sysfs_read(a, controller, "transport"), "tcp") != 0)
@@ -304,9 +343,10 @@ struct err *fabric_abort(const struct kernel_volume *k)
 
 	TRY(gates_list(k, &all));
 	GATES_FOR(g, &all)
-		if (session_set_has(&k->request->job.members, g->facts.session) &&
-		    fabric_is_connected(k, g->path))
-			TRY(abort_connection(k->a, g));
+		for (enum copy_part part = 0; part < COPY_PARTS && g->disks[part] != NULL; part++)
+			if (session_set_has(&k->request->job.members, g->facts.session) &&
+			    fabric_is_connected(k, g->disks[part]))
+				TRY(abort_connection(k->a, g, g->disks[part]));
 	return NULL;
 }
 
@@ -354,7 +394,8 @@ static struct err *add_controller(const struct kernel_volume *k, const char *sub
 
 	TRY(sysfs_write("/dev", "nvme-fabrics",
 			"%s,nqn=%s,hostnqn=" HOST_PREFIX "%s,hostid=%s,nr_io_queues=%d", transport,
-			subsystem, k->request->uid, k->request->uid, QUEUES));
+			subsystem, k->request->uid, k->request->uid,
+			strstr(subsystem, STORAGE_CHECKSUMS) != NULL ? 1 : QUEUES));
 	while ((*ret_device = find_disk(k, subsystem)) == NULL)
 		if (!kernel_wait(&rounds))
 			return err_new(ERR_TIMEOUT, "the disk of %s has not appeared", subsystem);
@@ -408,11 +449,15 @@ static void extend_timeout(struct arena *a, const char *subsystem)
 					     OWN_TIMEOUT_MS));
 }
 
-struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device)
+struct err *fabric_connect(const struct kernel_volume *k, enum copy_part part,
+			   const char **ret_device)
 {
-	const char *subsystem = name_subsystem(k);
+	const char *subsystem = name_subsystem(k, part);
 	struct ip loopback;
 
+	/* An earlier job of this session may have connected checksums that it then did not use. */
+	if (part == PART_CHECKSUMS && (*ret_device = find_disk(k, subsystem)) != NULL)
+		return NULL;
 	unbind_new_queues(k);
 	if (!is_own(k))
 		return add_tcp_controller(k, subsystem, &k->request->source,

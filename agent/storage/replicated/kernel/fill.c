@@ -6,7 +6,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -25,16 +24,6 @@ static struct err *read_piece(const struct fill_side *side, int64_t at, uint8_t 
 	if (n != PIECE_BYTES)
 		return err_errno(n < 0 ? errno : EIO, "cannot read at byte %lld", (long long)at);
 	return NULL;
-}
-
-/* *due_us: when the next piece may be written. Time without writes earns no credit. */
-static void limit_rate(int64_t bytes_per_s, uint64_t *due_us)
-{
-	const uint64_t now_us = system_monotonic_us();
-
-	if (*due_us > now_us)
-		poll(NULL, 0, (int)((*due_us - now_us) / 1000));
-	*due_us = max(*due_us, now_us) + (uint64_t)(PIECE_BYTES * 1000000 / bytes_per_s);
 }
 
 struct err *fill_copy_data(const struct fill_side *from, const struct fill_side *to, int64_t bytes,
@@ -56,7 +45,7 @@ struct err *fill_copy_data(const struct fill_side *from, const struct fill_side 
 			if (device_is_zeros(old, PIECE_BYTES))
 				continue;
 		}
-		limit_rate(bytes_per_s, &due_us);
+		device_limit_rate(bytes_per_s, &due_us);
 		n = pwrite(to->fd, piece, PIECE_BYTES, at);
 		if (n != PIECE_BYTES)
 			return err_errno(n < 0 ? errno : EIO, "cannot write at byte %lld",

@@ -6,6 +6,7 @@
  * holds all requests, flushes too, until it gets the message fail_if_no_path. The path is never
  * reinstated. A gate has no UUID, so multipathd leaves it alone.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/sysmacros.h>
@@ -13,6 +14,14 @@
 
 #include "agent/storage/replicated/kernel/kernel.h"
 #include "agent/storage/replicated/kernel/mapper.h"
+
+static bool has_disks(const struct kernel_volume *k, const struct gate *g)
+{
+	for (enum copy_part part = 0; part < COPY_PARTS && g->disks[part] != NULL; part++)
+		if (access(arena_printf(k->a, "/sys/dev/block/%s", g->disks[part]), F_OK) != 0)
+			return false;
+	return true;
+}
 
 /* "2 0 0 0 1 1 A 0 1 0 7:0 A 0": the path is Active or Failed. g->path stays NULL without a table. */
 static struct err *read_gate(const struct kernel_volume *k, struct gate *g)
@@ -31,11 +40,10 @@ static struct err *read_gate(const struct kernel_volume *k, struct gate *g)
 	g->bytes = d.table.bytes;
 	g->number = d.number;
 	g->device = arena_printf(k->a, "dm-%u", minor(g->number));
+	TRY(integrity_observe(k, g));
 	/* A gate without requests does not notice that its path is gone. */
 	if (state == 'A')
-		g->facts.state = access(arena_printf(k->a, "/sys/dev/block/%s", path), F_OK) == 0
-					 ? GATE_OPEN
-					 : GATE_HOLDING;
+		g->facts.state = has_disks(k, g) ? GATE_OPEN : GATE_HOLDING;
 	else
 		g->facts.state = strstr(d.table.parameters, "queue_if_no_path") != NULL
 					 ? GATE_HOLDING
@@ -71,6 +79,19 @@ struct err *gates_list(const struct kernel_volume *k, struct gates *ret)
 	return list_gates(k, false, ret);
 }
 
+struct err *gate_find(const struct kernel_volume *k, int64_t session, struct gate *ret)
+{
+	struct gates all;
+
+	TRY(gates_list(k, &all));
+	GATES_FOR(g, &all) {
+		*ret = *g;
+		if (g->facts.session == session)
+			return NULL;
+	}
+	return err_new(ERR_NOT_FOUND, "a device of %s has disappeared", k->array);
+}
+
 /* Linux' Documentation/block/stat.rst has the columns. */
 void gate_observe_requests(const struct kernel_volume *k, struct gate *g)
 {
@@ -82,22 +103,51 @@ void gate_observe_requests(const struct kernel_volume *k, struct gate *g)
 	    sscanf(sysfs_read(k->a, dir, "inflight"), "%" SCNd64 " %" SCNd64, &f->pending[READS],
 		   &f->pending[WRITES]) != 2)
 		return;
-	f->is_connected = fabric_is_connected(k, g->path);
-	f->is_loop = fabric_is_loop(k, g->path);
+	f->is_connected = true;
+	for (enum copy_part part = 0; part < COPY_PARTS && g->disks[part] != NULL; part++)
+		f->is_connected &= fabric_is_connected(k, g->disks[part]);
+	f->is_loop = fabric_is_loop(k, g->disks[PART_DATA]);
+}
+
+static const char *find_below(const struct kernel_volume *k, const struct gate *g,
+			      const char *number)
+{
+	const char *path = NULL;
+
+	if (g->facts.state == GATE_OPEN)
+		err_free(device_find(k->a, number, &path));
+	return path;
 }
 
 const char *gate_disk(const struct kernel_volume *k, const struct gate *g)
 {
-	scoped_free char *disk = realpath(arena_printf(k->a, "/sys/dev/block/%s", g->path), NULL);
+	return find_below(k, g, g->path);
+}
 
-	if (g->facts.state != GATE_OPEN || disk == NULL)
-		return NULL;
-	return arena_printf(k->a, "/dev%s", strrchr(disk, '/'));
+const char *gate_raw_disk(const struct kernel_volume *k, const struct gate *g)
+{
+	return find_below(k, g, g->disks[PART_DATA]);
 }
 
 struct err *gate_hold(const struct kernel_volume *k, const struct gate *g)
 {
 	return mapper_message(g->name, arena_printf(k->a, "fail_path %s", g->path));
+}
+
+struct err *gate_transfer(const struct kernel_volume *k, const struct gate *g, bool writes,
+			  int64_t at, void *data, size_t len)
+{
+	char device[32];
+	struct err *e;
+
+	snprintf(device, sizeof(device), "/dev/%s", g->device);
+	e = device_transfer(device, writes, at, data, len);
+	if (e == NULL || (e->eno == EILSEQ && !writes))
+		return e;
+	err_free(e);
+	/* An error of the medium passes the gate. The request now waits there like after any other. */
+	TRY(gate_hold(k, g));
+	return device_transfer(device, writes, at, data, len);
 }
 
 struct err *gates_fail(const struct kernel_volume *k, const struct session_set *sessions)
@@ -139,34 +189,52 @@ struct err *gate_create(const struct kernel_volume *k, const char *device)
 						 "the module dm-multipath must be 0");
 	TRY(device_measure(device, &number, &bytes));
 	TRY(mapper_create(name));
-	return set_table(k, name, arena_printf(k->a, "%u:%u", major(number), minor(number)), bytes);
+	return set_table(k, name, device_number_text(k->a, number), bytes);
+}
+
+static struct err *require_open(const struct kernel_volume *k, const struct gate *g)
+{
+	struct gate now = *g;
+
+	TRY(read_gate(k, &now));
+	return now.facts.state == GATE_OPEN ? NULL
+					    : err_new(ERR_IO, "the disk of %s has failed", g->name);
+}
+
+struct err *gate_redirect(const struct kernel_volume *k, const struct gate *g, const char *path,
+			  int64_t bytes)
+{
+	TRY(require_open(k, g)); /* A new table would reinstate the path. */
+	return set_table(k, g->name, path, bytes);
 }
 
 struct err *gate_grow(const struct kernel_volume *k, const struct gate *g, int64_t bytes)
 {
-	const char *disk = arena_printf(k->a, "/sys/dev/block/%s", g->path);
-	struct gate now = *g;
-	unsigned rounds = 0;
-
 	if (g->bytes >= bytes)
 		return NULL;
 	TRY(fabric_rescan(k));
-	while (sysfs_number(k->a, disk, "size") * 512 < bytes)
-		if (!kernel_wait(&rounds))
-			return err_new(ERR_TIMEOUT, "the disk of %s has not grown", g->name);
-	TRY(read_gate(k, &now));
-	if (now.facts.state != GATE_OPEN) /* A new table would reinstate the path. */
-		return err_new(ERR_IO, "the disk of %s has failed", g->name);
-	return set_table(k, g->name, g->path, bytes);
+	TRY(device_await_bytes(k->a, g->disks[PART_DATA], bytes));
+	TRY(require_open(k, g));
+	TRY(integrity_grow(k, g));
+	return gate_redirect(k, g, g->path, bytes);
 }
 
+/*
+ * A checksum layer that ends declares all its checksums as right, even after a failure to store some.
+ * So that of a failed gate loses its connection first.
+ */
 struct err *gates_remove_others(const struct kernel_volume *k, const struct session_set *kept)
 {
 	struct gates all;
 
 	TRY(list_gates(k, true, &all));
-	GATES_FOR(g, &all)
-		if (!session_set_has(kept, g->facts.session))
-			TRY(mapper_remove(g->name));
-	return fabric_disconnect_others(k, kept);
+	GATES_FOR(g, &all) {
+		if (session_set_has(kept, g->facts.session))
+			continue;
+		TRY(mapper_remove(g->name));
+		if (g->facts.state == GATE_OPEN)
+			TRY(integrity_remove(k, g->facts.session));
+	}
+	TRY(fabric_disconnect_others(k, kept));
+	return integrity_remove_others(k, kept);
 }

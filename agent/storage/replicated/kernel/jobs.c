@@ -15,9 +15,7 @@
 #include "agent/storage/replicated/kernel/kernel.h"
 #include "agent/storage/replicated/replicated.h"
 
-static struct err *add_gate(const struct kernel_volume *k,
-			    struct err *(*attach)(const struct kernel_volume *k,
-						  const char **ret_device))
+static struct err *add_gate(const struct kernel_volume *k, copy_attach_fn *attach)
 {
 	struct session_set whole = { 0 };
 	const char *device = "";
@@ -27,7 +25,8 @@ static struct err *add_gate(const struct kernel_volume *k,
 	GATES_FOR(g, &all)
 		whole.items[whole.count++] = g->facts.session;
 	TRY(gates_remove_others(k, &whole)); /* What a failed attempt has left. */
-	TRY(attach(k, &device));
+	TRY(attach(k, PART_DATA, &device));
+	TRY(integrity_open(k, attach, &device));
 	return gate_create(k, device);
 }
 
@@ -57,14 +56,24 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 			   int64_t *ret_bytes)
 {
 	static struct err *(*const runs[JOB_TYPES])(const struct kernel_volume *k) = {
-		[JOB_DELETE] = storage_delete, [JOB_EXPORT] = fabric_export,
-		[JOB_CONNECT] = connect_copy,  [JOB_ASSEMBLE] = array_assemble,
-		[JOB_ARRANGE] = array_arrange, [JOB_FLUSH] = array_flush,
-		[JOB_COMPARE] = array_compare, [JOB_STOP] = array_stop,
-		[JOB_EJECT] = array_eject,     [JOB_PUBLISH] = mounts_publish,
-		[JOB_UNMOUNT] = mounts_remove, [JOB_EXPAND] = expand_file_system,
-		[JOB_ABORT] = fabric_abort,    [JOB_REPAIR] = repair_volume,
-		[JOB_MAP] = data_map_write,    [JOB_UPDATE_TOP] = top_update,
+		[JOB_DELETE] = storage_delete,
+		[JOB_EXPORT] = fabric_export,
+		[JOB_CONNECT] = connect_copy,
+		[JOB_ASSEMBLE] = array_assemble,
+		[JOB_ARRANGE] = array_arrange,
+		[JOB_FLUSH] = array_flush,
+		[JOB_ADD_CHECKSUMS] = integrity_add,
+		[JOB_STOP] = array_stop,
+		[JOB_EJECT] = array_eject,
+		[JOB_PUBLISH] = mounts_publish,
+		[JOB_UNMOUNT] = mounts_remove,
+		[JOB_EXPAND] = expand_file_system,
+		[JOB_ABORT] = fabric_abort,
+		[JOB_REPAIR] = repair_volume,
+		[JOB_MAP] = data_map_write,
+		[JOB_UPDATE_TOP] = top_update,
+		[JOB_STAGE] = mounts_stage,
+		[JOB_EXPORT_CHECKSUMS] = fabric_export_checksums,
 	};
 	const enum job_type type = request->job.type;
 	scoped_arena a = { 0 };
@@ -76,18 +85,12 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 	    (type == JOB_EXPORT && request->job.session != 0))
 		TRY(kernel_load_modules());
 	if (type == JOB_FILL || type == JOB_MAP ||
-	    type == JOB_CHECK) /* The next agent would not learn the result. */
+	    type == JOB_COMPARE) /* The next agent would not learn the result. */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (type == JOB_FILL)
 		return fill_volume(&k, ret_bytes);
-	if (type == JOB_CHECK)
-		return check_copy(&k, ret_bytes);
-	if (type == JOB_STAGE)
-		return mounts_stage(&k, ret_bytes);
-	if (type == JOB_PROBE)
-		return mounts_probe(&k, ret_bytes);
-	if (type == JOB_UNMOUNT) /* XFS then forgets its errors. */
-		err_free(mounts_probe(&k, ret_bytes));
+	if (type == JOB_COMPARE)
+		return compare_copies(&k, ret_bytes);
 	if (type == JOB_MEASURE)
 		return storage_measure_group(&k, ret_bytes);
 	if (type == JOB_STAMP)

@@ -38,15 +38,13 @@ static const char *options_of(const struct kernel_volume *k)
 	return arena_printf(k->a, "nouuid%s%s", r->options[0] != '\0' ? "," : "", r->options);
 }
 
-struct err *mounts_stage(const struct kernel_volume *k, int64_t *ret_verdict)
+struct err *mounts_stage(const struct kernel_volume *k)
 {
 	const struct job_request *r = k->request;
 	/* Each place with metadata costs every new copy a whole chunk. */
 	const struct disk_format format = { r->is_blank ? 0 : INT64_MAX, .is_compact = true,
-					    .is_mirrored = !r->is_checked,
 					    .corrections = k->warning };
 	const char *device = "";
-	struct err *failure;
 
 	if (r->fs_type[0] == '\0')
 		return NULL;
@@ -55,12 +53,7 @@ struct err *mounts_stage(const struct kernel_volume *k, int64_t *ret_verdict)
 	/* A blank volume may have the remains of an interrupted mkfs. Any other must be all zeros. */
 	if (r->is_blank && !disk_is_mount(r->staging))
 		TRY(erase_unfinished_xfs(device));
-	failure = disk_mount_device(device, r->staging, r->fs_type, options_of(k), format);
-	/* mount(8) has one status for all causes, such as a mistyped option. */
-	if (failure != NULL && !r->is_blank && !r->is_checked &&
-	    (failure->code == ERR_CORRUPT || file_system_is_refused(device, r->fs_type)))
-		*ret_verdict = VERDICT_DAMAGED;
-	TRY(failure);
+	TRY(disk_mount_device(device, r->staging, r->fs_type, options_of(k), format));
 	/* Its source may have been smaller. A file system that is too full to grow is still usable. */
 	if (r->is_filled && access(r->staging, W_OK) == 0) {
 		scoped_err struct err *e = disk_grow_mounted(r->staging);
@@ -154,16 +147,6 @@ struct err *mounts_sync(const struct kernel_volume *k)
 		points++;
 	fd = open(points[0], O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	return fd >= 0 && syncfs(fd) == 0 ? NULL : err_errno(errno, "cannot sync %s", points[0]);
-}
-
-struct err *mounts_probe(const struct kernel_volume *k, int64_t *ret_verdict)
-{
-	const char *device = "";
-
-	TRY(top_find(k, &device));
-	if (file_system_has_xfs_errors(k->a, device))
-		*ret_verdict = VERDICT_DAMAGED;
-	return NULL;
 }
 
 static struct err *unmount_path(const char *path)

@@ -74,12 +74,17 @@ const char *kernel_missing_module(void)
 	return NULL;
 }
 
+struct err *kernel_load_module(const char *name)
+{
+	if (kernel_module_is_loaded(name))
+		return NULL;
+	return program_check((const char *const[]){ "modprobe", name, NULL }, 0);
+}
+
 struct err *kernel_load_modules(void)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(modules); i++)
-		if (!kernel_module_is_loaded(modules[i]))
-			TRY(program_check((const char *const[]){ "modprobe", modules[i], NULL },
-					  0));
+		TRY(kernel_load_module(modules[i]));
 	if (access("/sys/kernel/config/nvmet", F_OK) != 0 &&
 	    mount("configfs", "/sys/kernel/config", "configfs", 0, NULL) != 0 && errno != EBUSY)
 		return err_errno(errno, "cannot mount /sys/kernel/config");

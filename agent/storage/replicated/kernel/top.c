@@ -68,7 +68,6 @@ struct err *top_observe(const struct kernel_volume *k, struct volume_facts *fact
 
 	TRY(read_top(k, &s));
 	facts->is_top_outdated = needs_table(&s) || s.abandoned != NULL;
-	file_system_observe(k->a, path_of(k, &s.device), facts);
 	return NULL;
 }
 
@@ -131,6 +130,15 @@ struct err *top_need(const struct kernel_volume *k, const char **ret_device)
 		TRY(mapper_create(top_name(k)));
 	TRY(top_update_locked(k));
 	return top_find(k, ret_device);
+}
+
+struct err *top_pause(const struct kernel_volume *k, int *ret_fd)
+{
+	const char *device = "";
+
+	TRY(top_need(k, &device));
+	TRY(top_lock(k, ret_fd));
+	return mapper_suspend(top_name(k));
 }
 
 /* The target error releases the array, whoever still has the snapshot open. */

@@ -110,8 +110,6 @@ static void check_copy(struct field_errors *e, const struct field_path *p, const
 {
 	check_required_format(e, p, v, "node", FORMAT_DNS1123_SUBDOMAIN);
 	check_enum(e, p, v, "state", replicated_copy_states);
-	if (!value_empty(value_get(v, "verdict")))
-		check_enum(e, p, v, "verdict", replicated_verdicts);
 	check_range(e, p, v, "percent", 0, 100);
 	check_range(e, p, v, "session", 0, COUNTER_MAX);
 	check_range(e, p, v, "errors", 0, COPY_FAULTS_COUNTED);
