@@ -316,6 +316,10 @@ bool backup_task_poll(struct backup_repository *r, const char *node, struct valu
 	const struct plan_op *sent = plan_result(rc->results, value_get_cstr(a, &task, "id"));
 	struct call c = { r, rc, cache_get(reconcile_kind(rc, KIND_NODE), "", node), &task };
 
+	/* A restore would wait for this task, just after the loss of that machine. */
+	if (c.node == NULL && node[0] != '\0')
+		return backup_task_fail(r, arena_printf(a, "node %s has left the cluster", node),
+					ret);
 	if (c.node == NULL || !c.node->ready)
 		return backup_task_wait(r, arena_printf(a, "node %s is not ready", node), ret);
 	backup_task_add_access(r, &task);

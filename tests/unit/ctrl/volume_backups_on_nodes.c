@@ -163,6 +163,20 @@ TEST(volume_backups, a_restored_cluster_does_not_go_on_pruning)
 	world_deinit(&c.w);
 }
 
+TEST(volume_backups, a_prune_ends_with_its_node)
+{
+	struct cluster c;
+
+	start(&c, REQUEST("once"), "");
+	use_nodes(&c);
+	while (get_state(&c, "u", "pruner") == NULL)
+		step(&c, UINT64_MAX, DONE("1", ""));
+	fake_client_remove(&c.w.client, "nodes", "", "c");
+	run(&c, 10000, "{\"state\":\"running\"}");
+	CHECK(!value_is(get_state(&c, "u", "pruner"), "c"));
+	world_deinit(&c.w);
+}
+
 TEST(volume_backups, a_repository_moves_only_for_a_lasting_cause)
 {
 	enum {
