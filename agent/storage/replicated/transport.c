@@ -9,7 +9,7 @@
  */
 #include "agent/storage/replicated/transport.h"
 
-/* By then the holder has seen the same handshake. It also bounds the attempts if it has not. */
+/* By then the holder has seen the same handshake, and a copy that has moved before has kept working. */
 #define MOVE_AFTER_MS 10000
 
 bool transport_is_tunnel(const struct volume_copy *c)
@@ -65,13 +65,15 @@ bool transport_chooses_tunnel(const struct transport_view *v)
 int64_t transport_find_outdated(const struct transport_view *v, struct transport_memory *m)
 {
 	const struct replicated_record *r = v->record;
+	const bool may_move =
+		strcmp(r->writer, v->node) == 0 && replicated_count(r, COPY_CURRENT) == r->count;
 	int64_t session = 0;
 
-	for (size_t i = 0; i < r->count && session == 0 && strcmp(r->writer, v->node) == 0; i++) {
+	for (size_t i = 0; may_move && i < r->count && session == 0; i++) {
 		const struct volume_copy *c = &r->copies[i];
 
-		if (c->state == COPY_CURRENT && strcmp(c->node, v->node) != 0 &&
-		    !transport_is_tunnel(c) && is_usable(&v->holders[i]))
+		if (strcmp(c->node, v->node) != 0 && !transport_is_tunnel(c) &&
+		    is_usable(&v->holders[i]))
 			session = c->session;
 	}
 	if (session != m->session)

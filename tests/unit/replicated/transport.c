@@ -123,6 +123,11 @@ TEST(replicated_transport, a_writer_ends_one_session_whose_holder_has_answered_f
 		CHECK_INT(transport_find_outdated(&v, &m), 0);
 		v.now_ms += 10000;
 		CHECK_INT(transport_find_outdated(&v, &m), cases[i].session);
+		r.copies[0].state = COPY_SYNCING;
+		CHECK_INT(transport_find_outdated(&v, &m), 0);
+		r.copies[0].state = COPY_CURRENT;
+		CHECK_INT(transport_find_outdated(&v, &m), 0);
+		v.now_ms += 10000;
 		r.writer = "b";
 		CHECK_INT(transport_find_outdated(&v, &m), 0);
 	}
