@@ -20,6 +20,7 @@ vm_suite=trixie
 machines_root=
 machines_dhcp=
 machine_disk_size=4G
+machines_mtu=1500 # Another one needs machines_strip.
 declare -A machine_pids=() machine_addresses=()
 
 machines_add_tripod() {
@@ -48,7 +49,7 @@ write_dhcp_service() { # ROOT
 	install /dev/stdin "$1/usr/local/sbin/use-lease" <<-'END'
 		#!/bin/busybox sh
 		ip link set eth0 up
-		[ "$1" = bound ] && ip address add "$ip/$mask" dev eth0 && ip route add default via "$router" &&
+		[ "$1" = bound ] && ip link set eth0 mtu "$mtu" && ip address add "$ip/$mask" dev eth0 && ip route add default via "$router" &&
 			echo "nameserver $dns" >/etc/resolv.conf
 	END
 	cat >"$1/etc/systemd/system/dhcp.service" <<-END
@@ -57,7 +58,7 @@ write_dhcp_service() { # ROOT
 		[Service]
 		Type=oneshot
 		RemainAfterExit=yes
-		ExecStart=/bin/busybox udhcpc -f -q -A 1 -s /usr/local/sbin/use-lease
+		ExecStart=/bin/busybox udhcpc -f -q -A 1 -O mtu -s /usr/local/sbin/use-lease
 		ExecStop=/bin/busybox ip link set eth0 down
 		[Install]
 		WantedBy=multi-user.target
@@ -108,13 +109,13 @@ machines_create() {
 	seal_root "$machines_root" && mke2fs -q -t ext4 -d "$machines_root" "$machines_root.img" "$machine_disk_size" || return
 	ip netns add "$vm_namespace" && in_vm_namespace ip -batch - <<-END || return
 		link set lo up
-		link add br0 type bridge
+		link add br0 mtu $machines_mtu type bridge
 		address add 10.0.0.1/24 dev br0
 		link set br0 up
 	END
 	for n; do
 		cp --sparse=always "$machines_root.img" "$machines_root-$n.img" &&
-			in_vm_namespace ip tuntap add "tap$n" mode tap && in_vm_namespace ip link set "tap$n" master br0 up || return
+			in_vm_namespace ip tuntap add "tap$n" mode tap && in_vm_namespace ip link set "tap$n" mtu "$machines_mtu" master br0 up || return
 		machine_addresses[$n]=10.0.0.1$n
 	done
 	rm "$machines_root.img"
@@ -127,7 +128,7 @@ start_dhcp() {
 	local n
 
 	printf '%s\n' 'interface br0' 'start 10.0.0.100' 'end 10.0.0.110' "lease_file $machines_root.leases" 'option subnet 255.255.255.0' \
-		'option router 10.0.0.1' 'option dns 10.0.0.1' >"$machines_root.dhcp"
+		'option router 10.0.0.1' 'option dns 10.0.0.1' "option mtu $machines_mtu" >"$machines_root.dhcp"
 	for n in "${!machine_addresses[@]}"; do
 		echo "static_lease 52:54:00:00:00:0$n ${machine_addresses[$n]}" >>"$machines_root.dhcp"
 	done

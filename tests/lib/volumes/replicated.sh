@@ -24,6 +24,7 @@ fi
 DIR=$(mktemp -d /tmp/tripod-replicated.XXXXXX)
 root=$DIR/root
 replicated_runtime=crun # In emulation runc takes five times as long to start a process.
+vm_has_kvm || machines_mtu=32000 # In emulation, each packet of WireGuard costs about a millisecond.
 trap 'replicated_end' EXIT
 trap end_interrupted INT TERM
 
