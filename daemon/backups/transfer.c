@@ -25,7 +25,6 @@
 #define STACK_BYTES ((size_t)1 << 20)
 #define WAIT_MS     10
 #define PARTS_MAX   5
-#define NICE        5 /* Backups come after the other work of the daemon. */
 
 struct answer {
 	int status;
@@ -141,7 +140,7 @@ static void *run_thread(void *data)
 	struct err *e;
 
 	pthread_setname_np(pthread_self(), "backups");
-	setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
+	setpriority(PRIO_PROCESS, (id_t)gettid(), 0); /* The loop of the API has a higher one. */
 	e = lane->serve(t);
 	if (!t->is_answered)
 		err_free(send_text(t, err_code_http(e != NULL ? e->code : ERR_OK),

@@ -19,6 +19,7 @@
 #define CONNECT_S        10L
 #define STALLED_S        20L /* With less than SLOW_BYTES a second. */
 #define SLOW_BYTES       100L
+#define BUFFER_BYTES     (128L << 10)
 #define ATTEMPTS         3
 #define PAUSE_MS         250
 #define ANSWER_BYTES_MAX ((size_t)8 * 1024 * 1024)
@@ -193,6 +194,7 @@ static void set_options(struct exchange *x)
 	lib->curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, x->method);
 	lib->curl_easy_setopt(c, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	lib->curl_easy_setopt(c, CURLOPT_RANGE, x->range);
+	lib->curl_easy_setopt(c, CURLOPT_BUFFERSIZE, BUFFER_BYTES);
 	if (strcmp(x->method, "HEAD") == 0)
 		lib->curl_easy_setopt(c, CURLOPT_NOBODY, 1L);
 	if (ca.len > 0) {

@@ -35,8 +35,7 @@ static struct err *has_objects(struct restic *r, const char *name, bool *ret)
 	scoped_err struct err *e = node_store_has(r->store, name, ret);
 
 	return e == NULL ? NULL
-			 : err_new(ERR_UNAVAILABLE, "cannot reach the backups in %s: %s", r->place,
-				   e->message);
+			 : err_new(ERR_UNAVAILABLE, "%s cannot be used: %s", r->place, e->message);
 }
 
 struct err *restic_reach(struct restic *r)
