@@ -232,6 +232,11 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/claim_usage.c \
 	ctrl/volume/definitions_yaml.h \
 	ctrl/volume/ephemeral_volume.c \
+	ctrl/volume/default_class/default_claim.c \
+	ctrl/volume/default_class/default_claim.h \
+	ctrl/volume/default_class/default_class.c \
+	ctrl/volume/default_class/kind_choice.c \
+	ctrl/volume/default_class/kind_choice.h \
 	ctrl/volume/kept/kept.c \
 	ctrl/volume/kept/kept.h \
 	ctrl/volume/kept/kept_room.c \
@@ -312,6 +317,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/ingress_service.c \
 	tests/unit/ctrl/load_balancer.c \
 	tests/unit/ctrl/kept_in_use.c \
+	tests/unit/ctrl/default_class.c \
 	tests/unit/ctrl/kept_volumes.c \
 	tests/unit/ctrl/local_path.c \
 	tests/unit/ctrl/volume_backups.c \

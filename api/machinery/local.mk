@@ -275,6 +275,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/node_tunnel.h \
 	api/machinery/tripod/node_unreachable.h \
 	api/machinery/tripod/own_names.h \
+	api/machinery/tripod/volumes/default_class.h \
 	api/machinery/tripod/volumes/volume_risk.c \
 	api/machinery/tripod/volumes/volume_risk.h \
 	api/machinery/tripod/volume_tasks.c \

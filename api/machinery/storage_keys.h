@@ -36,6 +36,7 @@
 #define KEYS_PRIORITY_LEVELS         KEYS_ROOT "prioritylevelconfigurations/"
 #define KEYS_REPLICATED_VOLUMES      KEYS_ROOT "replicatedvolumes/"
 #define KEYS_REPLICATION_CONTROLLERS KEYS_ROOT "controllers/"
+#define KEYS_CSI_DRIVERS             KEYS_ROOT "csidrivers/"
 #define KEYS_RESOURCE_QUOTAS         KEYS_ROOT "resourcequotas/"
 #define KEYS_RESOURCE_SLICES         KEYS_ROOT "resourceslices/"
 #define KEYS_ROLES                   KEYS_ROOT "roles/"

@@ -5,6 +5,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/filled_volume.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "api/machinery/tripod/volumes/volume_risk.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/map.h"
@@ -13,6 +14,8 @@
 #include "cli/volumes/volumes.h"
 #include "daemon/client/masters.h"
 #include "daemon/client/terminal.h"
+
+#define NAMED_MAX 3
 
 /* The keys are those of describe_claim. */
 static const struct {
@@ -66,6 +69,7 @@ static struct value describe_claim(struct arena *a, const struct volume_risk *ri
 	const char *problem = volume_claim_is_unverified(claim)
 				      ? "it may be lost: " VOLUME_UNVERIFIED_ADVICE
 				      : volume_risk_describe_outage(a, risk);
+	const bool is_local = record == NULL && !value_empty(value_path(claim, "spec.volumeName"));
 	struct value row = OBJECT_OF(
 		a, { "namespace", text_at(claim, "metadata.namespace") },
 		{ "name", text_at(claim, "metadata.name") },
@@ -77,6 +81,10 @@ static struct value describe_claim(struct arena *a, const struct volume_risk *ri
 		  risk->backup_age_s < 0 ? value_str("") : text_at(&backup, "last.time") },
 		{ "backupProblem", text_at(&backup, "problem") },
 		{ "backupWaiting", text_at(&backup, "waiting") },
+		{ "localBecause",
+		  value_text(value_bytes(
+			  is_local ? metadata_annotation(claim, DEFAULT_CLASS_LOCAL_NOTE)
+				   : NULL)) },
 		{ "dataProblem", value_str(problem ?: "") },
 		{ "size", text_at(claim, "status.capacity.storage") },
 		{ "status", metadata_is_deleting(claim) ? value_str("Terminating")
@@ -96,6 +104,32 @@ static void print_problem(struct arena *a, const struct value *row, const char *
 		printf("%s of %s/%s: %s\n", subject, value_get_cstr(a, row, "namespace"),
 		       value_get_cstr(a, row, "name"),
 		       terminal_printable(a, value_get_cstr(a, row, key)));
+}
+
+/* One line for each reason, which on a single machine is that of all claims. */
+static void print_reasons(struct arena *a, const struct value *rows)
+{
+	struct value groups = value_object();
+
+	VALUE_FOR(row, rows)
+		if (!value_empty(value_get(row, "localBecause")) &&
+		    !value_true(value_get(row, "declined")))
+			value_append(
+				a,
+				value_need_list(a, &groups, value_get_cstr(a, row, "localBecause")),
+				*row);
+	for (size_t i = 0; i < value_member_count(&groups); i++) {
+		const struct member *m = value_member_at(&groups, i);
+		const size_t count = value_count(&m->value);
+
+		printf("Not replicated:");
+		for (size_t k = 0; k < count && k < NAMED_MAX; k++)
+			printf(" %s/%s,", value_get_cstr(a, value_at(&m->value, k), "namespace"),
+			       value_get_cstr(a, value_at(&m->value, k), "name"));
+		if (count > NAMED_MAX)
+			printf(" and %zu more,", count - NAMED_MAX);
+		printf(" since %s\n", terminal_printable(a, arena_text(a, member_key(m))));
+	}
 }
 
 static void print_rows(struct call *call, struct value rows)
@@ -121,6 +155,7 @@ static void print_rows(struct call *call, struct value rows)
 		print_problem(call->a, row, "Backup", "backupProblem");
 		print_problem(call->a, row, "Backup", "backupWaiting");
 	}
+	print_reasons(call->a, call_wants_json(call) ? NULL : &rows);
 }
 
 /* A team may not see these objects. *ret is then NULL. */

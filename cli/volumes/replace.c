@@ -15,6 +15,7 @@
  */
 #include <stdio.h>
 
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "cli/volumes/volumes.h"
 
 struct replacer {
@@ -483,6 +484,7 @@ static struct value make_template(const struct claim_call *c, const struct repla
 	if (class != NULL && !wanted->follows) {
 		value_set_str(a, part, "storageClassName", class);
 		value_remove(part, "volumeAttributesClassName");
+		value_remove(metadata_annotations(&claim), DEFAULT_CLASS_LOCAL_NOTE);
 	}
 	if (size != NULL && !wanted->follows)
 		value_set(

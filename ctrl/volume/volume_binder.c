@@ -272,7 +272,7 @@ static void request_provisioning(struct binder *b, const char *class_name,
 /* Assigns the default class to a claim without a class, if there is one now. */
 static bool assign_default_class(struct binder *b)
 {
-	const struct cache_row *newest = NULL;
+	const struct cache_row *newest = NULL, *built_in = NULL;
 	struct cache_cursor at;
 
 	if (value_path(b->claim, "spec.storageClassName") != NULL ||
@@ -283,17 +283,17 @@ static bool assign_default_class(struct binder *b)
 	     c != NULL; c = cache_next(&at)) {
 		const struct value *storage_class = cache_read(b->rc->arena, c);
 
-		if (!value_is(volume_note(storage_class,
-					  "storageclass.kubernetes.io/is-default-class"),
-			      "true") &&
-		    !value_is(volume_note(storage_class,
-					  "storageclass.beta.kubernetes.io/is-default-class"),
-			      "true"))
+		if (!volume_class_is_default(storage_class))
 			continue;
+		if (default_class_is(storage_class)) {
+			built_in = c;
+			continue;
+		}
 		if (newest == NULL || c->created_s > newest->created_s ||
 		    (c->created_s == newest->created_s && strcmp(c->name, newest->name) < 0))
 			newest = c;
 	}
+	newest = newest ?: built_in; /* As in admission. */
 	if (newest == NULL)
 		return false;
 	value_set(b->rc->arena, value_need_object(b->rc->arena, b->claim, "spec"),

@@ -17,6 +17,14 @@ const char *volume_class(struct arena *a, const struct value *object)
 	return arena_text(a, volume_class_name(object));
 }
 
+bool volume_class_is_default(const struct value *storage_class)
+{
+	return value_is(volume_note(storage_class, VOLUME_DEFAULT_CLASS_NOTE), "true") ||
+	       value_is(volume_note(storage_class,
+				    "storageclass.beta.kubernetes.io/is-default-class"),
+			"true");
+}
+
 bool volume_is_for(const struct value *volume, const struct cache_row *claim)
 {
 	const struct value *ref = value_path(volume, "spec.claimRef");
@@ -89,7 +97,7 @@ const char *volume_mismatch(struct arena *a, const struct value *volume, const s
 				    metadata_name(a, volume));
 	if (!is_big_enough(volume, claim))
 		return "requested PV is too small";
-	if (strcmp(volume_class(a, volume), volume_class(a, claim)) != 0)
+	if (!volume_class_suits(volume_class_name(volume), volume_class_name(claim)))
 		return "storageClassName does not match";
 	if (!same_attributes(volume, claim))
 		return "volumeAttributesClassName does not match";
@@ -132,8 +140,8 @@ static bool has_beta_class(const struct cache_row *row)
 
 bool volume_may_be_of_class(const struct cache_row *volume, const struct cache_row *claim)
 {
-	return bytes_eq(wire_payload(wire_payload(cache_message(volume), 2), 6),
-			wire_payload(wire_payload(cache_message(claim), 2), 5)) ||
+	return volume_class_suits(wire_payload(wire_payload(cache_message(volume), 2), 6),
+				  wire_payload(wire_payload(cache_message(claim), 2), 5)) ||
 	       has_beta_class(volume) || has_beta_class(claim);
 }
 
@@ -154,7 +162,6 @@ struct err *volume_find(struct reconcile *rc, const struct cache_row *row,
 			const struct value *claim, bool delayed, const struct cache_row **ret)
 {
 	const struct value *labels = value_path(claim, "spec.selector");
-	const char *class_name = volume_class(rc->arena, claim);
 	struct selector *selector = NULL;
 	struct candidate best = { 0 };
 	scoped_arena scratch = { 0 };
@@ -176,9 +183,10 @@ struct err *volume_find(struct reconcile *rc, const struct cache_row *row,
 		    !is_big_enough(volume, claim) || volume_mode_differs(volume, claim) ||
 		    !same_attributes(volume, claim) || !has_modes(volume, claim))
 			continue;
-		if (!x.reserved && (delayed || !v->ready ||
-				    strcmp(volume_class(&scratch, volume), class_name) != 0 ||
-				    (selector != NULL && !owner_refs_match(selector, v, &scratch))))
+		if (!x.reserved &&
+		    (delayed || !v->ready ||
+		     !volume_class_suits(volume_class_name(volume), volume_class_name(claim)) ||
+		     (selector != NULL && !owner_refs_match(selector, v, &scratch))))
 			continue;
 		x.modes = value_count(value_path(volume, "spec.accessModes"));
 		x.capacity = read_capacity(volume);

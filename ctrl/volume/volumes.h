@@ -4,12 +4,14 @@
 #define CTRL_VOLUME_VOLUMES_H
 
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "ctrl/conditions.h"
 #include "ctrl/core/owner_refs.h"
 
-#define BIND_COMPLETED  "pv.kubernetes.io/bind-completed"
-#define BOUND_BY_BINDER "pv.kubernetes.io/bound-by-controller"
-#define PROVISIONED_BY  "pv.kubernetes.io/provisioned-by"
+#define BIND_COMPLETED            "pv.kubernetes.io/bind-completed"
+#define BOUND_BY_BINDER           "pv.kubernetes.io/bound-by-controller"
+#define PROVISIONED_BY            "pv.kubernetes.io/provisioned-by"
+#define VOLUME_DEFAULT_CLASS_NOTE "storageclass.kubernetes.io/is-default-class"
 
 static inline const struct value *volume_note(const struct value *object, const char *key)
 {
@@ -19,6 +21,7 @@ static inline const struct value *volume_note(const struct value *object, const 
 /* volume_match.c */
 /* The storage class of a claim or volume; "" for none. */
 const char *volume_class(struct arena *a, const struct value *object);
+bool volume_class_is_default(const struct value *storage_class);
 /* True if claimRef refers to this claim. Without a uid the volume is only reserved. */
 bool volume_is_for(const struct value *volume, const struct cache_row *claim);
 /* Returns the reason why the claim cannot use the volume that it requests by name, or NULL. */

@@ -3,6 +3,7 @@
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/node_unreachable.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "health/judge.h"
 #include "health/storage/volume_facts.h"
 
@@ -237,7 +238,8 @@ static struct value list_mismatches(const struct judge *j, const struct value *v
 
 	if (is_reserved_for_another(volume, claim))
 		value_append(j->a, &list, value_str("is reserved for another claim"));
-	if (!value_same_text(offered, wanted, "storageClassName"))
+	if (!volume_class_suits(value_get_bytes(offered, "storageClassName"),
+				value_get_bytes(wanted, "storageClassName")))
 		value_append(j->a, &list, value_str("has another storageClassName"));
 	if (selector != NULL && value_empty(value_get(wanted, "volumeName")) &&
 	    !judge_selects(j, selector, volume))

@@ -10,6 +10,7 @@
  * window there are no rounds. In safe mode only upgrades run, since one may be the cure.
  */
 #define LOG_COMPONENT "rollout"
+#include "api/machinery/tripod/node_unreachable.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/input/time_window.h"
 #include "api/machinery/metadata.h"
@@ -24,11 +25,10 @@
 #include "master/rollout/requests.h"
 #include "master/rollout/survey.h"
 
-#define CORDON_NOTE "tripod.io/cordoned-for-reboot"
-#define ROUND_MS    1000
-#define REST_MS     30000 /* For a window, and for nodes that an upgrade waits for. */
-#define RESULT_MS   10000
-#define NEVER       UINT64_MAX
+#define ROUND_MS  1000
+#define REST_MS   30000 /* For a window, and for nodes that an upgrade waits for. */
+#define RESULT_MS 10000
+#define NEVER     UINT64_MAX
 
 /* Prefixes. That of the lock also covers both plans of upgrades. */
 static const char *const watched_keys[] = { ORDERS_KEY, UPGRADE_LOCK_KEY, REBOOT_PLAN_KEY };
@@ -116,24 +116,24 @@ static void set_cordon(struct rollouts *r, const struct value *node, bool on)
 		 (struct client_call){ "patch",
 				       { "", "v1", "nodes", "", metadata_name(a, node), "" },
 				       .content_type = CLIENT_MERGE_PATCH },
-		 arena_printf(
-			 a,
-			 "{\"metadata\":{\"resourceVersion\":\"%s\",\"annotations\":{\"" CORDON_NOTE
-			 "\":%s}},\"spec\":{\"unschedulable\":%s}}",
-			 metadata_resource_version(a, node), on ? "\"true\"" : "null",
-			 on ? "true" : "null"));
+		 arena_printf(a,
+			      "{\"metadata\":{\"resourceVersion\":\"%s\",\"annotations\":{"
+			      "\"" NODE_REBOOT_CORDON_NOTE
+			      "\":%s}},\"spec\":{\"unschedulable\":%s}}",
+			      metadata_resource_version(a, node), on ? "\"true\"" : "null",
+			      on ? "true" : "null"));
 }
 
 /* Once the plan has stopped, an administrator may uncordon the node. */
 static void settle_cordons(struct rollouts *r, const struct rollout *plan)
 {
 	const struct value noted =
-		stored_objects_list(r->store, &r->arena, KEYS_NODES, CORDON_NOTE);
+		stored_objects_list(r->store, &r->arena, KEYS_NODES, NODE_REBOOT_CORDON_NOTE);
 	const char *wanted = rollout_node_to_cordon(plan);
 	const struct value node = rollout_read_node(r->store, &r->arena, wanted);
 
 	VALUE_FOR(other, &noted) {
-		if (metadata_annotation(other, CORDON_NOTE) != NULL &&
+		if (metadata_annotation(other, NODE_REBOOT_CORDON_NOTE) != NULL &&
 		    !bytes_eq_str(metadata_name_bytes(other), wanted))
 			set_cordon(r, other, false);
 	}

@@ -10,6 +10,9 @@
  */
 #include "sched/plugins/volume_binding.h"
 
+#include "api/machinery/tripod/replicated.h"
+#include "api/machinery/tripod/volumes/default_class.h"
+
 static const char *claim_message(struct cycle *c, const struct claim_ref *ref,
 				 const char *format_tail)
 {
@@ -68,7 +71,7 @@ static bool is_free(const struct cycle *c, const struct object *volume)
 /* What also a reserved volume needs. */
 static bool suffices(const struct object *v, const struct object *claim)
 {
-	return bytes_eq(v->volume.class_name, claim->claim.class_name) &&
+	return volume_class_suits(v->volume.class_name, claim->claim.class_name) &&
 	       bytes_eq(v->volume.attributes, claim->claim.attributes) &&
 	       v->volume.mode == claim->claim.mode && v->volume.capacity >= claim->claim.request;
 }
@@ -309,10 +312,33 @@ static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 	return v;
 }
 
+/* NULL: no claim of the pod would gain by a node with that label. */
+static const struct symbol *find_label_for_copies(const struct cycle *c)
+{
+	const struct symbol *label =
+		sched_symbol_find(&c->cache->symbols, BYTES_STR(REPLICATED_NODE_LABEL));
+	bool is_wanted = false;
+	uint32_t able = 0;
+
+	for (uint32_t i = 0; i < c->volumes->delayed_count; i++) {
+		const struct claim *claim = &c->volumes->delayed[i]->claim;
+
+		is_wanted |= bytes_eq_str(claim->class_name, DEFAULT_CLASS) &&
+			     !bytes_eq(claim->controller_uid, c->pod->uid);
+	}
+	for (uint32_t i = 0; is_wanted && label != NULL && able < 2 && i < c->cache->node_count;
+	     i++)
+		able += c->cache->nodes[i]->node != NULL &&
+			sched_labels_get(&c->cache->nodes[i]->node->labels, label) != NULL;
+	return able == 2 ? label : NULL;
+}
+
 static void pre_score(struct cycle *c)
 {
-	if (c->volumes != NULL && c->volumes->delayed_count > 0)
+	if (c->volumes != NULL && c->volumes->delayed_count > 0) {
+		c->volumes->label_for_copies = find_label_for_copies(c);
 		return;
+	}
 	for (uint32_t i = 0; c->volumes != NULL && i < c->volumes->bound_count; i++)
 		if (c->volumes->bound[i]->volume.copies.len > 0)
 			return;
@@ -386,8 +412,12 @@ static int64_t score_node(struct cycle *c, const struct node_info *n)
 {
 	/* Another node needs a whole new copy, which costs more than an uneven load. */
 	const int64_t copies_weight = 5;
+	/* A claim of the default class would stay local. That counts as much as a pod's own preferences. */
+	const int64_t label_weight = 2;
+	const struct symbol *label = c->volumes->label_for_copies;
+	const bool has_label = label != NULL && sched_labels_get(&n->node->labels, label) != NULL;
 
-	return copies_weight * score_copies(c, n) +
+	return copies_weight * score_copies(c, n) + label_weight * SCORE_MAX * has_label +
 	       (c->volumes->delayed_count > 0 ? score_space(c, n) : 0);
 }
 

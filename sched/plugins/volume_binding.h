@@ -31,6 +31,7 @@ struct volumes_state {
 	/* Available volumes for these. */
 	const struct object **free;
 	uint32_t free_count;
+	const struct symbol *label_for_copies; /* Nodes with it score higher; NULL = none. */
 	/* CSIStorageCapacity objects. */
 	const struct object **capacities;
 	uint32_t capacity_count;

@@ -21,6 +21,8 @@
 #include "agent/storage/csi/csi_mounted.h"
 #include "agent/storage/csi/csi_resize.h"
 #include "agent/storage/disk/mount.h"
+#include "api/machinery/tripod/replicated.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"
 #include "api/machinery/metadata.h"
@@ -198,7 +200,11 @@ static void on_attachment(struct client_call *call, const struct client_answer *
 /* What the CSIDriver says about this volume. One that is mounted already stays so. */
 static struct err *apply_policy(struct csi_mount *c)
 {
-	c->sets_group = c->group >= 0 && !c->volume.block && !c->read_only &&
+	const bool is_plain =
+		strcmp(c->volume.driver, REPLICATED_DRIVER) == 0 &&
+		value_path(c->source, "volumeAttributes." DEFAULT_CLASS_PLAIN_ATTRIBUTE) != NULL;
+
+	c->sets_group = c->group >= 0 && !c->volume.block && !c->read_only && !is_plain &&
 			csi_sets_group(&c->driver, value_get(&c->spec, "accessModes"), c->fs_type);
 	if (!disk_is_mount(c->path))
 		TRY(err_wrap(csi_check_lifecycle(&c->driver, &c->volume),

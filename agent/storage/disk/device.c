@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <mntent.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOG_COMPONENT "volume"
@@ -240,6 +241,18 @@ struct err *disk_mount_export(const char *type, const char *source, const char *
 		return NULL;
 	e = program_check(options[0] != '\0' ? with : without, EXPORT_MS);
 	return e != NULL ? err_because(disk_export_cause(e->message), e) : NULL;
+}
+
+struct err *disk_make_root_plain(const char *path)
+{
+	scoped_fd root = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (root < 0 || fchmod(root, 0777) != 0 ||
+	    (unlinkat(root, "lost+found", AT_REMOVEDIR) != 0 && errno != ENOENT &&
+	     errno != ENOTEMPTY) ||
+	    syncfs(root) != 0)
+		return err_errno(errno, "cannot prepare the new file system");
+	return NULL;
 }
 
 bool disk_entry_is_content(const char *name)

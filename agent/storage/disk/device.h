@@ -32,6 +32,12 @@ struct err *disk_mount_device(const char *device, const char *path, const char *
 /* Is the device mounted, also in another namespace or after a lazy unmount, or part of another device? */
 bool disk_device_is_used(const char *device);
 
+/*
+ * Makes a new file system look like a local volume: empty, and writable for all. Databases refuse a
+ * directory that has lost+found, and e2fsck creates it again if it needs it. Idempotent; blocks.
+ */
+struct err *disk_make_root_plain(const char *path) MUST_CHECK;
+
 /* False for ".", ".." and what mkfs creates. */
 bool disk_entry_is_content(const char *name);
 /* Is it a directory without content, or a device whose first `bytes_max` are zeros? Blocks. */

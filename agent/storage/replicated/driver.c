@@ -11,6 +11,7 @@
 #include "agent/storage/csi/csi_plugins.h"
 #include "agent/storage/csi/csi_volume.h"
 #include "agent/storage/replicated/replicated_impl.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "base/log.h"
 #include "base/os/disk_space.h"
 #include "net/grpc/grpc.h"
@@ -128,7 +129,7 @@ struct mount_order {
 	const char *volume, *staging, *target;
 	const Csi__V1__VolumeCapability *capability;
 	int64_t bytes; /* The array must run with this size; 0 = it need not run. */
-	bool is_read_only;
+	bool is_read_only, is_plain;
 };
 
 static bool copy_text(char *to, size_t size, const char *text)
@@ -149,6 +150,7 @@ static bool fill_request(struct job_request *r, const struct mount_order *o)
 		buf_printf(&options, "%s%s", i > 0 ? "," : "", m->mount_flags[i]);
 	buf_add_byte(&options, '\0');
 	r->is_read_only = o->is_read_only;
+	r->is_plain = o->is_plain;
 	return copy_text(r->staging, sizeof(r->staging), o->staging) &&
 	       copy_text(r->target, sizeof(r->target), o->target) &&
 	       copy_text(r->options, sizeof(r->options), (const char *)options.data) &&
@@ -184,10 +186,14 @@ static void begin_call(struct grpc_call *call, enum job_type type, struct mount_
 static void on_stage(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	const Csi__V1__NodeStageVolumeRequest *m = (const void *)message;
+	bool is_plain = false;
 
+	for (size_t i = 0; i < m->n_volume_context; i++)
+		is_plain |= strcmp(m->volume_context[i]->key, DEFAULT_CLASS_PLAIN_ATTRIBUTE) == 0;
 	begin_call(call, JOB_STAGE,
 		   (struct mount_order){ m->volume_id, m->staging_target_path,
-					 .capability = m->volume_capability, .bytes = 1 });
+					 .capability = m->volume_capability, .bytes = 1,
+					 .is_plain = is_plain });
 }
 
 static void on_publish(struct grpc_call *call, const ProtobufCMessage *message)

@@ -8,6 +8,7 @@
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/replicated.h"
 #include "api/machinery/tripod/volume_tasks.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 
 bool kept_volume_applies(const struct value *volume, const struct value *storage_class)
 {
@@ -53,7 +54,7 @@ const char *kept_volume_obstacle(const struct value *kept, const struct value *c
 	/* Quotas count what the claim asks for. */
 	if (read_bytes(claim, "spec.resources.requests.storage") <
 		    read_bytes(volume, "spec.capacity.storage") ||
-	    !bytes_eq(volume_class_name(claim), volume_class_name(volume)) ||
+	    !volume_class_suits(volume_class_name(volume), volume_class_name(claim)) ||
 	    volume_claim_is_block(claim) != volume_claim_is_block(volume))
 		return "the claim has another size, class or volumeMode than the volume";
 	return NULL;

@@ -8,6 +8,9 @@
 
 #include "api/machinery/condition.h"
 
+/* Annotation of a Node: a rollout has cordoned it, and ends that after its reboot. */
+#define NODE_REBOOT_CORDON_NOTE "tripod.io/cordoned-for-reboot"
+
 #define NODE_UNREACHABLE "Unreachable"
 /* Its reasons. lastTransitionTime changes with them. */
 #define NODE_AWAITED       "Awaited"      /* Its pods leave their Services. */

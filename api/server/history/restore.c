@@ -3,7 +3,7 @@
  * step: which deleted objects are created again, in what order, and without which fields.
  */
 #include "api/machinery/metadata.h"
-#include "api/machinery/tripod/local_path.h"
+#include "api/machinery/tripod/volumes/default_class.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/history/content.h"
 
@@ -131,7 +131,8 @@ static const char *locate_leftovers(struct arena *a, const struct value *claim, 
 {
 	const struct value *node = metadata_annotation(claim, "volume.kubernetes.io/selected-node");
 
-	if (!bytes_eq_str(volume_class_name(claim), LOCAL_PATH_CLASS))
+	if (!bytes_eq_str(volume_class_name(claim), LOCAL_PATH_CLASS) &&
+	    metadata_annotation(claim, DEFAULT_CLASS_LOCAL_NOTE) == NULL)
 		return "";
 	return arena_printf(a,
 			    "; if the volume's finalizers were removed, the files are still in the "

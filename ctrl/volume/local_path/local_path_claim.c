@@ -16,7 +16,8 @@
 #include "ctrl/controllers.h"
 #include "ctrl/volume/local_path/local_path.h"
 
-#define NO_SELECTOR "claim.Spec.Selector is not supported"
+#define COPIES_AGAIN_MS 500
+#define NO_SELECTOR     "claim.Spec.Selector is not supported"
 
 /* Returns why the claim can never be provisioned here, or NULL. Messages are Rancher's. */
 static const char *find_refusal(const struct provision *p)
@@ -56,10 +57,22 @@ static void report_ignored(struct provision *p)
 					arena_text(p->rc->arena, buf_bytes(&names)) + 2));
 }
 
+static void report_reason(struct provision *p)
+{
+	const struct value *why = volume_note(p->claim, DEFAULT_CLASS_LOCAL_NOTE);
+
+	if (why != NULL)
+		plan_event(p->rc->plan, p->about, EVENT_NORMAL, "VolumeIsLocal",
+			   arena_printf(p->rc->arena, "the volume has only one copy, since %.200s",
+					value_cstr(p->rc->arena, why)));
+}
+
 static void choose_another_node(struct provision *p, const char *why)
 {
 	provisioner_report_failure(p, arena_printf(p->rc->arena, "node \"%s\": %s", p->node, why));
 	value_remove(metadata_annotations(p->claim), SELECTED_NODE);
+	if (default_class_is(p->storage_class))
+		value_remove(metadata_annotations(p->claim), DEFAULT_CLASS_LOCAL_NOTE);
 	plan_update(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME_CLAIM),
 		    kind_message(KIND_PERSISTENT_VOLUME_CLAIM), p->claim);
 }
@@ -166,6 +179,7 @@ static void provision_volume(struct provision *p)
 		plan_retry(p->rc->plan, "the node's agent returned no path");
 	} else {
 		report_ignored(p);
+		report_reason(p);
 		create_volume(p, path);
 	}
 }
@@ -223,6 +237,19 @@ static void expand_volume(struct provision *p)
 	}
 }
 
+/* See default_claim.c. A ReplicatedVolume would be taken for that of the local volume of its name. */
+static bool awaits_choice(const struct provision *p)
+{
+	if (!default_class_is(p->storage_class))
+		return false;
+	if (volume_note(p->claim, DEFAULT_CLASS_LOCAL_NOTE) == NULL)
+		return true;
+	if (cache_get(reconcile_kind(p->rc, KIND_REPLICATED_VOLUME), "", p->volume) == NULL)
+		return false;
+	plan_again(p->rc->plan, COPIES_AGAIN_MS);
+	return true;
+}
+
 static struct err *local_path_claim_reconcile(struct reconcile *rc)
 {
 	struct provision p = { .rc = rc };
@@ -255,7 +282,8 @@ static struct err *local_path_claim_reconcile(struct reconcile *rc)
 	/* Without a node the claim waits for its first pod, unless its class binds immediately. */
 	if ((p.node[0] == '\0' &&
 	     value_is(value_get(p.storage_class, "volumeBindingMode"), "WaitForFirstConsumer")) ||
-	    cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", p.volume) != NULL)
+	    cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", p.volume) != NULL ||
+	    awaits_choice(&p))
 		return NULL;
 	provision_volume(&p);
 	return NULL;
@@ -267,6 +295,7 @@ const struct controller local_path_claim_controller = {
 	.watches = { { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_self },
 		     { KIND_PERSISTENT_VOLUME, NULL },
 		     { KIND_STORAGE_CLASS, NULL },
+		     { KIND_REPLICATED_VOLUME, NULL },
 		     { KIND_NODE, NULL } },
 	/* The pods of the claim wait. */
 	.backoff_ms = 250,

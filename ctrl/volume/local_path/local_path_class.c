@@ -13,22 +13,14 @@
 
 #define SYSTEM "kube-system"
 
-static bool is_default(const struct value *storage_class)
-{
-	return value_is(volume_note(storage_class, "storageclass.kubernetes.io/is-default-class"),
-			"true") ||
-	       value_is(volume_note(storage_class,
-				    "storageclass.beta.kubernetes.io/is-default-class"),
-			"true");
-}
-
 static bool needs_class(struct reconcile *rc)
 {
 	const struct cache_kind *classes = reconcile_kind(rc, KIND_STORAGE_CLASS);
 	struct cache_cursor at;
 
 	for (const struct cache_row *c = cache_first(classes, &at); c != NULL; c = cache_next(&at))
-		if (strcmp(c->name, LOCAL_PATH_CLASS) == 0 || is_default(cache_read(rc->arena, c)))
+		if (strcmp(c->name, LOCAL_PATH_CLASS) == 0 ||
+		    volume_class_is_default(cache_read(rc->arena, c)))
 			return false;
 	return true;
 }
@@ -43,8 +35,7 @@ static void create_class(struct reconcile *rc)
 	struct cache_cursor at;
 	bool has_volumes = cache_first(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), &at) != NULL;
 
-	value_set_str(a, notes, "storageclass.kubernetes.io/is-default-class",
-		      has_volumes ? "false" : "true");
+	value_set_str(a, notes, VOLUME_DEFAULT_CLASS_NOTE, has_volumes ? "false" : "true");
 	value_set_str(a, notes, LOCAL_PATH_CLASS_NOTE, LOCAL_PATH_CLASS_VALUE);
 	plan_create(rc->plan, kind_resource(KIND_STORAGE_CLASS), kind_message(KIND_STORAGE_CLASS),
 		    &storage_class)

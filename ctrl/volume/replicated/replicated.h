@@ -16,6 +16,11 @@ static inline bool replicated_made(const struct value *volume)
 			metadata_name_bytes(volume));
 }
 
+/* ---- replicated_volume.c ---- */
+
+/* All nodes, with the room that placement sees. Reads all ReplicatedVolumes. */
+struct replicated_node *replicated_list_nodes(struct reconcile *rc, size_t *ret_count);
+
 /* ---- replicated_pods.c ---- */
 
 /* The Unix time since which the agent of a Node does not report; 0 if it does. */

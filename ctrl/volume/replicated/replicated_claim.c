@@ -12,6 +12,7 @@
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
 #include "ctrl/controllers.h"
+#include "ctrl/volume/default_class/default_claim.h"
 #include "ctrl/volume/snapshot/snapshots.h"
 
 #define FS_TYPE_PARAMETER "csi.storage.k8s.io/fstype"
@@ -156,6 +157,9 @@ static void create_volume(struct provision *p, const struct value *record)
 	value_set_str(a, csi, "volumeHandle", p->volume);
 	if (!value_is(value_get(spec, "volumeMode"), "Block"))
 		value_set(a, csi, "fsType", fs_type != NULL ? *fs_type : value_str("ext4"));
+	if (default_class_is(p->storage_class))
+		value_set_str(a, value_need_object(a, csi, "volumeAttributes"),
+			      DEFAULT_CLASS_PLAIN_ATTRIBUTE, "true");
 	provisioner_create_volume(p, &volume);
 }
 
@@ -177,7 +181,8 @@ static bool needs_volume(struct provision *p)
 	p->volume = target != NULL ? target->name : arena_printf(rc->arena, "pvc-%s", p->row->uid);
 	p->storage_class =
 		provisioner_read(rc, KIND_STORAGE_CLASS, "", volume_class(rc->arena, p->claim));
-	return value_is(value_get(p->storage_class, "provisioner"), REPLICATED_DRIVER) &&
+	return (value_is(value_get(p->storage_class, "provisioner"), REPLICATED_DRIVER) ||
+		default_class_is(p->storage_class)) &&
 	       cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", p->volume) == NULL;
 }
 
@@ -193,6 +198,9 @@ static void provision_volume(struct provision *p)
 {
 	const struct value *record = provisioner_read(p->rc, KIND_REPLICATED_VOLUME, "", p->volume);
 
+	if (default_class_is(p->storage_class) && !is_usable(record) &&
+	    !default_claim_wants_copies(p, record))
+		return;
 	if (needs_populator(p->claim))
 		plan_event(p->rc->plan, p->about, EVENT_NORMAL, "Provisioning",
 			   "waiting for the volume populator of spec.dataSourceRef");
@@ -302,6 +310,12 @@ static struct err *snapshot_restore_reconcile(struct reconcile *rc)
 	return NULL;
 }
 
+static bool may_replicate(const struct cache_row *storage_class)
+{
+	return provisioner_mentions(storage_class, REPLICATED_DRIVER) ||
+	       strcmp(storage_class->name, DEFAULT_CLASS) == 0;
+}
+
 static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 			     const struct cache_row *row)
 {
@@ -310,7 +324,7 @@ static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 
 	for (const struct cache_row *c = cache_first(e->kinds[KIND_STORAGE_CLASS], &at);
 	     c != NULL && !is_used; c = cache_next(&at))
-		is_used = provisioner_mentions(c, REPLICATED_DRIVER);
+		is_used = may_replicate(c);
 	if (is_used)
 		enqueue_self(e, old, row);
 }
@@ -337,7 +351,7 @@ static void enqueue_of_class(struct enqueue *e, const struct cache_row *old,
 {
 	struct cache_cursor at;
 
-	if (e->all || old != NULL || !provisioner_mentions(row, REPLICATED_DRIVER))
+	if (e->all || old != NULL || !may_replicate(row))
 		return;
 	for (const struct cache_row *c = cache_first(e->kinds[KIND_PERSISTENT_VOLUME_CLAIM], &at);
 	     c != NULL; c = cache_next(&at))
@@ -352,6 +366,8 @@ const struct controller replicated_claim_controller = {
 		     { KIND_REPLICATED_VOLUME, enqueue_of_record },
 		     { KIND_STORAGE_CLASS, enqueue_of_class },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL },
+		     { KIND_NODE, NULL },
+		     { KIND_KEPT_VOLUME, NULL },
 		     { KIND_PERSISTENT_VOLUME, NULL } },
 	.backoff_ms_max = 60000,
 	.reconcile = replicated_claim_reconcile,

@@ -12,10 +12,12 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/tripod/node_unreachable.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/array.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/snapshot/fill.h"
 #include "ctrl/volume/kept/kept.h"
+#include "ctrl/volume/local_path/local_path.h"
 
 /* Free space changes without a key being enqueued. */
 #define UNSETTLED_AGAIN_MS 10000
@@ -120,8 +122,29 @@ static void count_other_volumes(struct reconcile *rc, struct replicated_node *no
 		correct_room(&nodes[i], &sums[i]);
 }
 
+struct replicated_node *replicated_list_nodes(struct reconcile *rc, size_t *ret_count)
+{
+	struct replicated_node *nodes = NULL;
+	struct cache_cursor at;
+
+	*ret_count = 0;
+	for (const struct cache_row *n = cache_first(reconcile_kind(rc, KIND_NODE), &at); n != NULL;
+	     n = cache_next(&at)) {
+		ARENA_GROW_BY_COUNT(rc->arena, nodes, *ret_count);
+		nodes[(*ret_count)++] = read_node(rc->arena, n);
+	}
+	if (*ret_count > 0)
+		count_other_volumes(rc, nodes, *ret_count);
+	return nodes;
+}
+
+static void list_all_nodes(struct upkeep *u)
+{
+	u->situation.nodes = replicated_list_nodes(u->rc, &u->situation.node_count);
+}
+
 /* Reading all nodes and volumes costs too much for the usual run, which places no copy. */
-static void list_nodes(struct upkeep *u, bool all)
+static void list_own_nodes(struct upkeep *u)
 {
 	struct replicated_node *nodes = NULL;
 	size_t count = 0, cap = 0;
@@ -129,14 +152,12 @@ static void list_nodes(struct upkeep *u, bool all)
 
 	for (const struct cache_row *n = cache_first(reconcile_kind(u->rc, KIND_NODE), &at);
 	     n != NULL; n = cache_next(&at)) {
-		if (!all && replicated_copy_on(&u->old, n->name) == NULL &&
+		if (replicated_copy_on(&u->old, n->name) == NULL &&
 		    strcmp(n->name, u->old.writer) != 0 && strcmp(n->name, u->situation.user) != 0)
 			continue;
 		ARENA_GROW(u->rc->arena, nodes, count, cap);
 		nodes[count++] = read_node(u->rc->arena, n);
 	}
-	if (all && count > 0)
-		count_other_volumes(u->rc, nodes, count);
 	u->situation.nodes = nodes;
 	u->situation.node_count = count;
 }
@@ -363,13 +384,37 @@ static void read_situation(struct upkeep *u)
 	if (u->claim != NULL && !fill_is_pending(u->row))
 		replicated_follow_pods(u->rc, u->claim, &u->old, s);
 	s->preferred = s->is_new ? value_cstr(a, volume_note(claim, SELECTED_NODE)) : s->user;
-	list_nodes(u, false);
+	list_own_nodes(u);
 	if (!s->is_kept && may_need_node(u)) {
-		list_nodes(u, true);
+		list_all_nodes(u);
 		plan_again(u->rc->plan, UNSETTLED_AGAIN_MS);
 	} else if (may_regain_spread(u)) {
-		list_nodes(u, true);
+		list_all_nodes(u);
 	}
+}
+
+/* Its claim has become local, by default_claim.c or by a leader of an earlier release. */
+static bool is_superseded(const struct upkeep *u)
+{
+	struct arena *a = u->rc->arena;
+
+	if (u->volume != NULL || u->old.epoch != 0 || u->old.source[0] != '\0')
+		return false;
+	if (u->volume_row != NULL)
+		return local_path_made(cache_read(a, u->volume_row));
+	return u->situation.is_new && u->claim != NULL &&
+	       bytes_eq_str(volume_class_name(cache_read(a, u->claim)), DEFAULT_CLASS) &&
+	       !volume_claim_is_block(cache_read(a, u->claim)) &&
+	       volume_note(cache_read(a, u->claim), DEFAULT_CLASS_LOCAL_NOTE) != NULL;
+}
+
+/* A local volume does not wait for lost nodes to delete files that have only zeros. */
+static bool are_copies_gone(const struct upkeep *u)
+{
+	COPIES_FOR(c, &u->old)
+		if (!c->is_away || !is_superseded(u))
+			return false;
+	return true;
 }
 
 /* It was made for a claim, and no pod can have used it. */
@@ -379,7 +424,7 @@ static bool is_unclaimed(const struct upkeep *u)
 		return false;
 	if (cache_has_label(u->row, FILL_OWNER_LABEL, NULL))
 		return u->claim == NULL || (u->claim->ready && fill_is_pending(u->row));
-	return u->situation.is_new && u->claim == NULL;
+	return (u->situation.is_new && u->claim == NULL) || is_superseded(u);
 }
 
 /* From then on a clone is like any volume, whose data outlasts its claim. True if it plans that. */
@@ -414,7 +459,7 @@ static void keep_volume(struct upkeep *u)
 	u->record = u->old = replicated_read(rc->arena, u->object);
 	u->claim = find_claim(u);
 	read_situation(u);
-	if (u->situation.is_deleted && u->old.count == 0) {
+	if (u->situation.is_deleted && are_copies_gone(u)) {
 		provisioner_remove_finalizer(rc, KIND_REPLICATED_VOLUME, u->object,
 					     REPLICATED_FINALIZER);
 		return;
@@ -470,7 +515,8 @@ static void enqueue_of_volume(struct enqueue *e, const struct cache_row *old,
 {
 	const struct cache_row *volume = row != NULL ? row : old;
 
-	if (provisioner_mentions(volume, REPLICATED_DRIVER))
+	if (provisioner_mentions(volume, REPLICATED_DRIVER) ||
+	    cache_get(e->kinds[KIND_REPLICATED_VOLUME], "", volume->name) != NULL)
 		enqueue_key(e, "", volume->name);
 	kept_enqueue_of_volume(e, old, row);
 }

@@ -449,6 +449,17 @@ TEST(volumes, a_replicated_volume_gets_no_orphan_file)
 	CHECK_OK(disk_mount_device("old", "v", "ext4", "", format));
 }
 
+TEST(volumes, a_plain_root_is_empty_and_open_but_loses_no_file)
+{
+	CHECK(chdir(test_dir()) == 0);
+	run_shell("mkdir -p new/lost+found used/lost+found && touch used/lost+found/1");
+	CHECK_OK(disk_make_root_plain("new"));
+	CHECK_OK(disk_make_root_plain("new"));
+	CHECK_OK(disk_make_root_plain("used"));
+	run_shell("[ $(stat -c %a new) = 777 ] && rmdir new && [ -e used/lost+found/1 ]");
+	CHECK_ERR(disk_make_root_plain("new"), ERR_NOT_FOUND);
+}
+
 TEST(volumes, no_failure_of_a_device_or_program_leads_to_formatting)
 {
 	static const struct {

@@ -328,6 +328,41 @@ TEST(volume_binding, prefers_the_nodes_with_a_copy)
 
 #define USES_CLAIM "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}}]"
 
+TEST(volume_binding, a_claim_of_the_default_class_prefers_nodes_that_can_replicate)
+{
+	static const struct {
+		const char *class, *label_of_c;
+		int64_t lead;
+	} cases[] = { { "replicated-or-local", "tripod.io/replicated-volumes", 200 },
+		      { "replicated-or-local", "other", 0 },
+		      { "local-path", "tripod.io/replicated-volumes", 0 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct world w;
+		struct pod *p;
+
+		world_init(&w);
+		world_node(&w, "a", "", "");
+		world_node(&w, "b", "'tripod.io/replicated-volumes':'true'", "");
+		world_node(&w, "c", arena_printf(&w.arena, "'%s':'true'", cases[i].label_of_c), "");
+		world_object(&w, OBJECT_CLASS, "storage.k8s.io", "StorageClass",
+			     arena_printf(&w.arena,
+					  "{'metadata':{'name':'%s'},'provisioner':'p',"
+					  "'volumeBindingMode':'WaitForFirstConsumer'}",
+					  cases[i].class));
+		world_object(&w, OBJECT_CLAIM, "", "PersistentVolumeClaim",
+			     arena_printf(&w.arena,
+					  "{'metadata':{'name':'c','namespace':'default'},"
+					  "'spec':{'storageClassName':'%s'}}",
+					  cases[i].class));
+		p = world_pod(&w, "p", USES_CLAIM);
+		CHECK_INT(world_score(&w, PLUGIN_VOLUME_BINDING, p, "b") -
+				  world_score(&w, PLUGIN_VOLUME_BINDING, p, "a"),
+			  cases[i].lead);
+		world_deinit(&w);
+	}
+}
+
 TEST(volume_restrictions, the_pods_of_a_replicated_volume_share_a_node)
 {
 	static const struct {

@@ -126,6 +126,8 @@ int64_t world_score(struct world *w, enum plugin_id id, struct pod *p, const cha
 
 	c.feasible = w->cache.nodes;
 	c.feasible_count = count;
+	if (plugin->pre_filter != NULL)
+		plugin->pre_filter(&c);
 	if (plugin->pre_score != NULL)
 		plugin->pre_score(&c);
 	if ((c.skip_score & (UINT32_C(1) << id)) != 0)

@@ -47,6 +47,7 @@ struct job_request {
 	char staging[PATH_MAX], target[PATH_MAX], fs_type[16], options[4096];
 	bool is_read_only;
 	bool is_blank;  /* As in the record. */
+	bool is_plain;  /* It has DEFAULT_CLASS_PLAIN_ATTRIBUTE. */
 	bool is_filled; /* The record has a dataTime. */
 	/* For JOB_FILL. number and session are of the source's current copy on this node; 0 = none. */
 	struct {

@@ -54,6 +54,8 @@ struct err *mounts_stage(const struct kernel_volume *k)
 	if (r->is_blank && !disk_is_mount(r->staging))
 		TRY(erase_unfinished_xfs(device));
 	TRY(disk_mount_device(device, r->staging, r->fs_type, options_of(k), format));
+	if (r->is_blank && r->is_plain)
+		TRY(disk_make_root_plain(r->staging));
 	/* Its source may have been smaller. A file system that is too full to grow is still usable. */
 	if (r->is_filled && access(r->staging, W_OK) == 0) {
 		scoped_err struct err *e = disk_grow_mounted(r->staging);
