@@ -11,6 +11,7 @@
 
 #include "api/machinery/tripod/node_unreachable.h"
 #include "api/machinery/tripod/volume_tasks.h"
+#include "api/machinery/tripod/volumes/replicated_closed.h"
 #include "ctrl/volume/default_class/kind_choice.h"
 #include "ctrl/volume/snapshot/snapshots.h"
 
@@ -35,7 +36,7 @@ static bool needs_local(const struct value *claim)
 
 /* A cordon has no date, so there the claim's age bounds the wait. */
 static bool is_restarting(const struct provision *p, const struct cache_row *row,
-			  const struct value *node, const struct replicated_node *n)
+			  const struct value *node)
 {
 	const int64_t now_s = reconcile_now_s(p->rc);
 	const int64_t changed_s = condition_seconds(value_get(
@@ -45,7 +46,29 @@ static bool is_restarting(const struct provision *p, const struct cache_row *row
 		return llabs(now_s - changed_s) < KIND_WAIT_S;
 	if (volume_note(node, NODE_REBOOT_CORDON_NOTE) != NULL || node_unreachable(node) != NULL)
 		return llabs(now_s - p->row->created_s) < KIND_WAIT_S;
-	return !n->is_closed && n->free_bytes == 0 && llabs(now_s - changed_s) < STARTED_S;
+	return llabs(now_s - changed_s) < STARTED_S;
+}
+
+static struct kind_node read_node(const struct provision *p, const struct replicated_node *n)
+{
+	const struct cache_row *row = cache_get(reconcile_kind(p->rc, KIND_NODE), "", n->name);
+	scoped_arena a = { 0 };
+	const struct value *node = cache_read(&a, row),
+			   *closed = volume_note(node, REPLICATED_CLOSED_NOTE);
+	const bool is_cut_off = value_is(closed, CLOSED_FOR_SILENCE);
+
+	return (struct kind_node){
+		.can_replicate = cache_has_label(row, REPLICATED_NODE_LABEL, NULL) &&
+				 (closed == NULL || is_cut_off),
+		.works = !n->is_closed && !n->is_evacuating && !is_cut_off,
+		.is_restarting = !n->is_evacuating && is_restarting(p, row, node),
+		.is_cut_off = is_cut_off,
+		.is_selected = value_is(volume_note(p->claim, SELECTED_NODE), n->name),
+		.is_outdated = volume_note(node, BACKUP_STORE_FREE_NOTE) == NULL,
+		.free_bytes = n->free_bytes - n->kept_bytes,
+		.kept_bytes = n->kept_bytes + n->purge_bytes,
+		.local_bytes = provisioner_bytes(volume_note(node, LOCAL_PATH_FREE_NOTE)),
+	};
 }
 
 static void read_nodes(const struct provision *p, struct kind_situation *s)
@@ -53,26 +76,8 @@ static void read_nodes(const struct provision *p, struct kind_situation *s)
 	const struct replicated_node *all = replicated_list_nodes(p->rc, &s->node_count);
 	struct kind_node *nodes = arena_alloc(p->rc->arena, s->node_count * sizeof(*nodes));
 
-	for (size_t i = 0; i < s->node_count; i++) {
-		const struct replicated_node *n = &all[i];
-		const struct cache_row *row =
-			cache_get(reconcile_kind(p->rc, KIND_NODE), "", n->name);
-		scoped_arena a = { 0 };
-		const struct value *node = cache_read(&a, row);
-
-		nodes[i] = (struct kind_node){
-			.state = n->is_closed || n->is_evacuating ? KIND_NODE_CLOSED
-								  : KIND_NODE_WORKS,
-			.can_replicate = cache_has_label(row, REPLICATED_NODE_LABEL, NULL),
-			.is_selected = value_is(volume_note(p->claim, SELECTED_NODE), n->name),
-			.is_outdated = volume_note(node, BACKUP_STORE_FREE_NOTE) == NULL,
-			.free_bytes = n->free_bytes - n->kept_bytes,
-			.kept_bytes = n->kept_bytes + n->purge_bytes,
-			.local_bytes = provisioner_bytes(volume_note(node, LOCAL_PATH_FREE_NOTE)),
-		};
-		if (!n->is_evacuating && is_restarting(p, row, node, n))
-			nodes[i].state = KIND_NODE_RETURNS;
-	}
+	for (size_t i = 0; i < s->node_count; i++)
+		nodes[i] = read_node(p, &all[i]);
 	s->nodes = nodes;
 }
 

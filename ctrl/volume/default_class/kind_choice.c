@@ -51,7 +51,7 @@ static bool leaves_room_for_others(const struct kind_situation *s)
 		const int64_t cost =
 			has_room(s, n) ? room / unit - max(room - size_of_copy(s), 0) / unit : 0;
 
-		if (n->state != KIND_NODE_WORKS)
+		if (!n->works)
 			continue;
 		places += min(room / unit, (int64_t)INT32_MAX);
 		costs[1] = max(costs[1], min(costs[0], cost));
@@ -74,7 +74,8 @@ static struct kind_choice follow_copies(const struct kind_situation *s)
 struct kind_choice kind_choose(const struct kind_situation *s)
 {
 	const struct kind_node *selected = NULL;
-	size_t able = 0, working = 0, roomy = 0, returning = 0;
+	size_t able = 0, working = 0, roomy = 0, restarting = 0, cut_off = 0;
+	bool is_any_restarting = false;
 
 	if (s->is_ephemeral)
 		return choose_local("its data ends with its pod");
@@ -91,11 +92,13 @@ struct kind_choice kind_choose(const struct kind_situation *s)
 		if (n->is_selected)
 			selected = n;
 		able += n->can_replicate;
-		working += n->can_replicate && n->state == KIND_NODE_WORKS;
-		roomy += has_room(s, n) && n->state == KIND_NODE_WORKS;
+		working += n->can_replicate && n->works;
+		roomy += has_room(s, n) && n->works;
 		/* Until it has measured its disk, such a node reports no room at all. */
-		returning += n->state == KIND_NODE_RETURNS && n->can_replicate &&
-			     (has_room(s, n) || n->free_bytes == 0);
+		restarting += n->can_replicate && n->is_restarting && !n->is_cut_off &&
+			      (has_room(s, n) ? !n->works : n->free_bytes == 0);
+		cut_off += n->can_replicate && n->is_cut_off;
+		is_any_restarting |= n->can_replicate && n->is_restarting;
 	}
 	if (able < COPIES)
 		return choose_local("fewer than two nodes could have replicated volumes");
@@ -103,11 +106,13 @@ struct kind_choice kind_choose(const struct kind_situation *s)
 		return choose_local("the node of its pod could not use replicated volumes");
 	if (selected->is_outdated)
 		return choose_local("the node of its pod was not upgraded yet");
-	if (roomy < COPIES && roomy + returning >= COPIES)
+	if (roomy < COPIES && is_any_restarting && roomy + restarting + cut_off >= COPIES)
 		return (struct kind_choice){ VOLUME_KIND_UNDECIDED,
 					     "a node that is to get a copy is restarting" };
+	if (selected->is_cut_off)
+		return choose_local("the node of its pod reached no other one by WireGuard");
 	if (working < COPIES)
-		return choose_local("the other nodes for copies were down or cordoned");
+		return choose_local("the other nodes for copies were down, cordoned or cut off");
 	if (roomy < COPIES)
 		return choose_local("fewer than two nodes had room for a copy");
 	if (!leaves_room_for_others(s))

@@ -9,10 +9,12 @@
 #define KIND_WAIT_S 300
 
 struct kind_node {
-	enum { KIND_NODE_WORKS, KIND_NODE_RETURNS, KIND_NODE_CLOSED } state;
 	bool can_replicate;
-	bool is_selected;               /* For the claim's pod. */
-	bool is_outdated;               /* Its agent is of an earlier release. */
+	bool works;         /* It takes new copies, if it can replicate. */
+	bool is_restarting; /* It is going to work soon, or has only just begun. */
+	bool is_cut_off;    /* Its WireGuard reaches no other node, perhaps since those restart. */
+	bool is_selected;   /* For the claim's pod. */
+	bool is_outdated;   /* Its agent is of an earlier release. */
 	int64_t free_bytes, kept_bytes; /* For copies; the second is not a part of the first. */
 	int64_t local_bytes;
 };

@@ -7,7 +7,8 @@
 
 /*
  * Each word is a node: its GiB for copies, those of kept volumes, and flags. S: selected; -: it cannot
- * replicate; R: it restarts; C: it is closed; O: its agent is older.
+ * replicate; R: it restarts; N: it has just started; C: it is closed; X: it is cut off;
+ * O: its agent is older.
  */
 static size_t parse_nodes(struct arena *a, const char *text, struct kind_node *nodes)
 {
@@ -17,9 +18,9 @@ static size_t parse_nodes(struct arena *a, const char *text, struct kind_node *n
 		const char *word = strsep(&rest, " ");
 
 		nodes[count++] = (struct kind_node){
-			.state = strchr(word, 'R') != NULL   ? KIND_NODE_RETURNS
-				 : strchr(word, 'C') != NULL ? KIND_NODE_CLOSED
-							     : KIND_NODE_WORKS,
+			.works = strpbrk(word, "RCX") == NULL,
+			.is_restarting = strpbrk(word, "RN") != NULL,
+			.is_cut_off = strchr(word, 'X') != NULL,
 			.can_replicate = strchr(word, '-') == NULL,
 			.is_selected = strchr(word, 'S') != NULL,
 			.is_outdated = strchr(word, 'O') != NULL,
@@ -48,12 +49,18 @@ TEST(default_class, a_claim_is_replicated_unless_that_keeps_something_from_worki
 		{ "90S 20", "had room" },
 		{ "90S 52", NULL },
 		{ "90S 54", "had room" },
-		{ "90S 90C", "down or cordoned" },
+		{ "90S 90C", "down, cordoned" },
 		{ "90S 90R", "restarting" },
 		{ "90S 00R", "restarting" },
-		{ "90S 10R", "down or cordoned" },
-		{ "10S 90R", "down or cordoned" },
+		{ "90S 10R", "down, cordoned" },
+		{ "10S 90R", "down, cordoned" },
 		{ "90S 90R 90", NULL },
+		{ "90SN 90N", NULL },
+		{ "90SN 10", "had room" },
+		{ "90S 00N", "restarting" },
+		{ "00SX 90R", "restarting" },
+		{ "00SX 00X", "WireGuard" },
+		{ "00SX 90 90", "WireGuard" },
 		{ "90S 90", "ends with its pod", { .is_ephemeral = true } },
 		{ "90S 90", "lack", { .needs_local = true } },
 		{ "90S 90", "16Mi", { .bytes = 1 << 20 } },
