@@ -44,8 +44,8 @@ static void judge_bad_blocks(struct judge *j, const struct replicated_record *r)
 			JUDGE(j, CopyDamaged, WARNING, r->claim,
 			      arena_printf(j->a, "bad blocks were found in the copy on node %s",
 					   c->node),
-			      "Tripod rewrites them from another copy; examine that node's disk "
-			      "and memory, and see " GUIDE "#a-copy-has-bad-blocks",
+			      "Tripod rewrites them from another copy; examine the disk and the "
+			      "memory of that node",
 			      arena_time_text(j->a, c->damaged_s * 1000), .part = c->node);
 }
 
@@ -368,7 +368,7 @@ static const char *mention_demands(const struct judge *j, const struct value *cl
 	VALUE_FOR(other, judge_list(j, "storageclasses"))
 		defaults += judge_is_default_class(other);
 	if (defaults > 1 && judge_is_default_class(class))
-		return "; several StorageClasses are the default, and the newest counts";
+		return "; several StorageClasses are marked as the default";
 	return judge_event(j, claim) == NULL ? ", which has not reacted and may not be installed"
 					     : "";
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: adds and removes the TXT record of a challenge at Cloudflare, since Debian builds lego without that
- * provider. Other records of the same name stay. lego logs what is printed.
+ * provider. Other records of the same name stay. lego logs what is printed. [fields: unchecked]
  */
 #include <stdio.h>
 

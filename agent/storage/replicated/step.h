@@ -32,8 +32,9 @@ struct gate_facts {
 	enum gate_state state;
 	enum member_state member;
 	int64_t pending[DIRECTIONS], completed[DIRECTIONS]; /* Requests. */
-	bool is_connected; /* The copy's machine answers, whatever its disk does. */
-	bool is_loop;      /* By nvme-loop or a loop device, whose requests cannot be aborted. */
+	bool is_connected;      /* The copy's machine answers, whatever its disk does. */
+	bool is_half_connected; /* Of the connections to data and checksums, only one is left. */
+	bool is_loop; /* By nvme-loop or a loop device, whose requests cannot be aborted. */
 	bool has_checksums;
 	bool is_recalculating; /* The kernel computes outdated checksums, and verifies only some reads. */
 	int64_t bad_reads; /* Grows whenever a read finds a bad block. */

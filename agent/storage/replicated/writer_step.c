@@ -157,6 +157,8 @@ static size_t fail_gates(const struct volume_turn *t, bool all)
 	size_t count = 0;
 
 	for (const struct gate_facts *g = f->gates; g < f->gates + f->gate_count; g++) {
+		if (g->is_half_connected) /* Its requests would wait for their timeout. */
+			add_session(&cancel.members, g->session);
 		if (!all && is_recorded(t->view, g))
 			continue;
 		count++;

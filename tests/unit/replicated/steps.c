@@ -815,6 +815,19 @@ TEST(replicated_checksums, a_node_that_offers_none_stops_neither_the_other_copy_
 	arena_deinit(&s.arena);
 }
 
+TEST(replicated_checksums, their_connection_ends_with_that_of_the_data)
+{
+	struct scene s;
+
+	set_pair(&s, true);
+	CHECK_INT(next_job(&s, LANE_ABORT), JOB_NONE);
+	s.facts.gates[1].is_half_connected = true;
+	CHECK_INT(next_job(&s, LANE_ABORT), JOB_ABORT);
+	CHECK(s.effects.jobs[LANE_ABORT].members.count == 1 &&
+	      s.effects.jobs[LANE_ABORT].members.items[0] == 5);
+	arena_deinit(&s.arena);
+}
+
 TEST(replicated_checksums, an_older_export_gets_them_without_a_new_session)
 {
 	struct scene s;

@@ -27,12 +27,13 @@
 #define SUBSYSTEM_PREFIX    "nqn.2026-01.io.tripod:"
 #define HOST_PREFIX         "nqn.2014-08.org.nvmexpress:uuid:"
 #define OWN                 ".own" /* Follows the ID in the subsystem of the writer's own copy. */
-#define OWN_KEEP_ALIVE_S    86400  /* The kernel replaces 0 by its default. */
+#define NO_KEEP_ALIVE_S     86400  /* The kernel replaces 0 by its default. */
 #define KEEP_ALIVE_S        5      /* A silent holder is noticed after 1 to 1.5 times this. */
 #define OWN_TIMEOUT_MS      120000 /* Of a request. Other copies have the kernel's 30 s. */
 #define ASYNC_EVENT_REQUEST 0x0c   /* An admin command of NVMe. */
 #define CONNECT_S           3
 #define QUEUES              2 /* The default is one for each CPU, with a connection and buffers each. */
+#define QUEUE_SIZE          32 /* On a slow link, the last of the default 128 requests would time out. */
 
 #define scoped_glob __attribute__((cleanup(globfree))) glob_t
 static glob_t find_paths(const char *pattern)
@@ -54,6 +55,11 @@ static const char *name_subsystem(const struct kernel_volume *k, enum copy_part 
 	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s%s%s-%lld", k->id, is_own(k) ? OWN : "",
 			    part == PART_CHECKSUMS ? STORAGE_CHECKSUMS : "",
 			    (long long)k->request->job.session);
+}
+
+static bool is_for_checksums(const char *subsystem)
+{
+	return strstr(subsystem, STORAGE_CHECKSUMS) != NULL;
 }
 
 static int64_t session_of(const char *subsystem)
@@ -92,7 +98,7 @@ int64_t fabric_exported(const struct kernel_volume *k, const char *address, int6
 	bool is_whole;
 
 	for (size_t i = 0; i < all.gl_pathc; i++) {
-		if (strstr(all.gl_pathv[i], STORAGE_CHECKSUMS) != NULL)
+		if (is_for_checksums(all.gl_pathv[i]))
 			continue;
 		name = strrchr(all.gl_pathv[i], '/') + 1;
 		count++;
@@ -393,9 +399,10 @@ static struct err *add_controller(const struct kernel_volume *k, const char *sub
 	unsigned rounds = 0;
 
 	TRY(sysfs_write("/dev", "nvme-fabrics",
-			"%s,nqn=%s,hostnqn=" HOST_PREFIX "%s,hostid=%s,nr_io_queues=%d", transport,
-			subsystem, k->request->uid, k->request->uid,
-			strstr(subsystem, STORAGE_CHECKSUMS) != NULL ? 1 : QUEUES));
+			"%s,nqn=%s,hostnqn=" HOST_PREFIX
+			"%s,hostid=%s,nr_io_queues=%d,queue_size=%d",
+			transport, subsystem, k->request->uid, k->request->uid,
+			is_for_checksums(subsystem) ? 1 : QUEUES, QUEUE_SIZE));
 	while ((*ret_device = find_disk(k, subsystem)) == NULL)
 		if (!kernel_wait(&rounds))
 			return err_new(ERR_TIMEOUT, "the disk of %s has not appeared", subsystem);
@@ -424,12 +431,14 @@ static struct err *add_tcp_controller(const struct kernel_volume *k, const char 
 				      const char **ret_device)
 {
 	const struct volume_job *job = &k->request->job;
+	/* Any answer counts as a sign of life. On a saturated link the checksums may get none for long. */
+	const bool is_watched = job->address.len > 0 && !is_for_checksums(subsystem);
 	const char *transport =
 		arena_printf(k->a,
 			     "traddr=%s,trsvcid=%u,transport=tcp,host_traddr=%s,"
 			     "keep_alive_tmo=%d,ctrl_loss_tmo=0",
 			     arena_ip_text(k->a, address), job->port, arena_ip_text(k->a, source),
-			     job->address.len > 0 ? KEEP_ALIVE_S : OWN_KEEP_ALIVE_S);
+			     is_watched ? KEEP_ALIVE_S : NO_KEEP_ALIVE_S);
 	/* It stays open: targets mishandle a connection that ends before they have accepted it. */
 	scoped_fd probe =
 		socket(ip_is_v6(source) ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -103,9 +103,12 @@ void gate_observe_requests(const struct kernel_volume *k, struct gate *g)
 	    sscanf(sysfs_read(k->a, dir, "inflight"), "%" SCNd64 " %" SCNd64, &f->pending[READS],
 		   &f->pending[WRITES]) != 2)
 		return;
-	f->is_connected = true;
-	for (enum copy_part part = 0; part < COPY_PARTS && g->disks[part] != NULL; part++)
-		f->is_connected &= fabric_is_connected(k, g->disks[part]);
+	f->is_connected = fabric_is_connected(k, g->disks[PART_DATA]);
+	if (g->disks[PART_CHECKSUMS] != NULL) {
+		f->is_half_connected =
+			f->is_connected != fabric_is_connected(k, g->disks[PART_CHECKSUMS]);
+		f->is_connected &= !f->is_half_connected;
+	}
 	f->is_loop = fabric_is_loop(k, g->disks[PART_DATA]);
 }
 
