@@ -261,7 +261,8 @@ static struct err *install_master(struct restoration *r, int config_dir)
 	struct installation *m = &r->machine;
 	struct takeover takeover = { r->options->takes_over ? TAKEOVER_NOW : TAKEOVER_LATER,
 				     { .encrypt_secrets = value_get(&r->old, "encryptSecrets"),
-				       .later = r->options->later } };
+				       .later = r->options->later },
+				     r->setup.node ? r->setup.name : NULL };
 	const struct backup_member member = { installation_data(m, "master"), r->cluster.name,
 					      r->setup.name, .review = takeover_prepare,
 					      .review_data = &takeover };

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "api/machinery/value.h"
+#include "api/server/auth/removed.h"
 #include "api/server/hold.h"
 #include "base/os/system_clock.h"
 #include "master/renewals.h"
@@ -46,10 +47,28 @@ static struct err *extend_leases(struct database_edit *store)
 	return e;
 }
 
+/* The restored master would refuse its own agent. */
+static struct err *check_node_name(struct database_edit *store, const char *name)
+{
+	scoped_arena a = { 0 };
+	struct bytes record;
+
+	TRY(database_edit_get(store, arena_printf(&a, REMOVED_NODES_PREFIX "%s", name), &a,
+			      &record));
+	if (record.data == NULL)
+		return NULL;
+	return err_new(ERR_CONFLICT,
+		       "the cluster has removed a node named %s, and refuses that name: choose "
+		       "another '--name'",
+		       name);
+}
+
 static struct err *edit_store(const struct takeover *t, struct database_edit *store)
 {
 	const int64_t revision = database_edit_revision(store);
 
+	if (t->node != NULL)
+		TRY(check_node_name(store, t->node));
 	TRY(extend_leases(store));
 	if (t->when == TAKEOVER_LATER)
 		TRY(database_edit_put(store, HOLD_KEY, BYTES_STR(HOLD_AFTER_RESTORE)));

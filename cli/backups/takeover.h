@@ -12,6 +12,7 @@ struct takeover {
 		TAKEOVER_RECOVERY, /* It is the original itself. */
 	} when;
 	struct restore_review review;
+	const char *node; /* The name under which the machine is to run pods; NULL = none. */
 };
 /* For backup_member.review; `data` is a struct takeover. Runs its review first. */
 struct err *takeover_prepare(void *data, const char *database) MUST_CHECK;

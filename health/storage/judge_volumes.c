@@ -3,6 +3,7 @@
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/node_unreachable.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "api/machinery/tripod/volumes/default_class.h"
 #include "health/judge.h"
 #include "health/storage/volume_facts.h"
@@ -128,14 +129,26 @@ static bool has_long_been_silent(const struct judge *j, const char *name)
 		"lastTransitionTime");
 }
 
+static const char *describe_giving_up(const struct volume_risk *r)
+{
+	if (r->has_backup_elsewhere)
+		return "'tripod volumes restore --lost' then loses what was written since the "
+		       "backup";
+	if (r->is_backup_in_directory)
+		return "mount the directory with its backups on another node, and run 'tripod "
+		       "backup "
+		       "configure --directory' and 'tripod volumes restore --lost'";
+	/* A claim that was moved or restored has the backups of its predecessor. */
+	if (r->backup_age_s >= 0 || metadata_annotation(r->claim, VOLUME_FILLED_NOTE) != NULL)
+		return "the data is then lost, unless 'tripod volumes backups' lists an earlier "
+		       "backup in another place";
+	return "the data is then lost, and deleting the claim gives an empty volume";
+}
+
 static void judge_outage(struct judge *j, const struct volume_risk *r, const char *outage)
 {
 	const char *name = health_name_object(j->a, r->claim);
-	const char *next =
-		r->has_backup_elsewhere
-			? "'tripod volumes restore --lost' then loses what was written since the "
-			  "backup"
-			: "the data is then lost, and deleting the claim gives an empty volume";
+	const char *next = describe_giving_up(r);
 
 	if (r->copies[0].reach == REACH_GONE)
 		JUDGE(j, VolumeWithoutNode, WARNING, name, outage,

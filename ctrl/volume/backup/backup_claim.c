@@ -336,6 +336,21 @@ const struct value *backup_newest_state(struct reconcile *rc, const struct cache
 	return newest;
 }
 
+/* What volume_risk.h needs to know of the repository. */
+static void describe_repository(struct arena *a, const struct value *state, struct value *last)
+{
+	value_set_nonempty(a, last, "store", volume_repository_machine(a, state));
+	if (value_get(state, "directory") != NULL)
+		value_set(a, last, "directory", value_bool(true));
+	if (value_get(state, "damage") != NULL)
+		value_set(a, last, "damaged", value_bool(true));
+	if (value_true(value_get(last, "consistent")))
+		return;
+	VALUE_FOR(backup, value_get(state, "backups"))
+		if (value_true(value_get(backup, "consistent")))
+			value_set_str(a, last, "consistentTime", value_get_cstr(a, backup, "time"));
+}
+
 void backup_claim_set_last(struct arena *a, struct backup_claim *c, const struct value *state)
 {
 	struct value last;
@@ -346,7 +361,7 @@ void backup_claim_set_last(struct arena *a, struct backup_claim *c, const struct
 	}
 	last = value_copy(a, backup_state_last(state));
 	if (last.type == VALUE_OBJECT)
-		value_set_nonempty(a, &last, "store", volume_repository_machine(a, state));
+		describe_repository(a, state, &last);
 	value_set(a, &c->status, "last", last);
 }
 

@@ -308,6 +308,12 @@ static bool read_answer(const struct call *c, const struct plan_op *sent, struct
 	return false;
 }
 
+static bool is_directory_without_node(const struct backup_repository *r)
+{
+	return value_get(&r->state, "directory") != NULL &&
+	       cache_get(reconcile_kind(r->rc, KIND_NODE), "", backup_store_host(r)) == NULL;
+}
+
 bool backup_task_poll(struct backup_repository *r, const char *node, struct value task,
 		      struct value *ret)
 {
@@ -338,6 +344,14 @@ bool backup_task_poll(struct backup_repository *r, const char *node, struct valu
 			r,
 			arena_printf(a, "node %s, which stores the backups, has left the cluster",
 				     backup_store_name(r)),
+			ret);
+	if (is_directory_without_node(r))
+		return backup_task_fail(
+			r,
+			arena_printf(a,
+				     "node %s, which has the directory, has left the cluster: see "
+				     "'tripod backup configure --directory'",
+				     backup_store_host(r)),
 			ret);
 	if (!is_store_ready(&c, &task))
 		return wait_for_store(&c, "is not ready", ret);

@@ -22,8 +22,9 @@
 	", classes: [{metadata: {name: c, annotations: {tripod.io/backup: '" wish "'}}}]"
 #define SAVED(time, more)                                                                          \
 	"tripod.io/backup-status: '{\"last\": {\"time\": \"1970-01-" time ":00:00Z\"" more "}}'"
-#define LATELY       SAVED("03T07", "")
-#define STORED(node) SAVED("03T07", ", \"store\": \"" node "\"")
+#define LATELY        SAVED("03T07", "")
+#define STORED(node)  SAVED("03T07", ", \"store\": \"" node "\"")
+#define MOUNTED(node) SAVED("03T07", ", \"directory\": true, \"store\": \"" node "\"")
 
 static struct value parse_value(struct arena *a, const char *text)
 {
@@ -66,7 +67,13 @@ TEST(volume_risk, follows_from_the_copies_and_the_backup)
 		{ ON("d"), "", "d(down) | d: everything | everything" },
 		{ ON("z"), "", "z(gone) | z: everything | everything" },
 		{ BOUND_TO(TERM("topolvm.io/node", "a")), "", "a | a: everything | everything" },
+		/* What a restore would bring back. */
+		{ ON("a"), SAVED("03T07", ", \"damaged\": true"),
+		  "a | a: everything | everything" },
+		{ ON("a"), SAVED("03T07", ", \"consistentTime\": \"1970-01-02T07:00:00Z\""),
+		  "a | a: the last 29h | the last 29h" },
 		/* Backups in the cluster. */
+		{ ON("a"), MOUNTED("a"), "a | a: everything | everything" },
 		{ ON("a"), STORED("b"), "a | a: the last 5h | everything" },
 		{ ON("a"), STORED("a"), "a | a: everything | everything" },
 		{ ON("a"), STORED("d"), "a | a: everything | everything" },
@@ -130,6 +137,7 @@ TEST(volume_risk, is_neglect_only_if_the_owner_can_act)
 		{ NODES, STORED("d"), NOW_S, false },
 		{ NODES, STORED("a"), NOW_S, true },
 		{ NODES, STORED("z"), NOW_S, true },
+		{ NODES, MOUNTED("a"), NOW_S, false },
 		{ NODES, "tripod.io/backup: 'off'", NOW_S, false },
 		{ NODES, "tripod.io/backup-status: '{\"skipped\":\"x\",\"empty\":true}'", NOW_S,
 		  false },

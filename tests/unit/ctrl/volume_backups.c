@@ -50,6 +50,8 @@ TEST(volume_backups, the_last_consistent_backup_outlasts_the_others)
 	CHECK_STR(arena_json_text(&c.w.arena, value_get(&c.task, "keep")), "[\"1\",\"2\"]");
 	CHECK(value_is(value_get(&c.task, "consistentParent"), "1"));
 	CHECK_STR(list_backups(&c, "e1"), "13");
+	CHECK(value_is(value_get(value_at(get_state(&c, "u", "backups"), 0), "time"),
+		       get_status(&c, "last.consistentTime")));
 	run(&c, 10 * MINUTE, DONE("4", ",\"missing\":[\"1\"]"));
 	CHECK_STR(list_backups(&c, "e1"), "4");
 	world_deinit(&c.w);

@@ -215,13 +215,18 @@ static inline const char *list_backups(struct cluster *c, const char *epoch)
 	return text;
 }
 
-static inline const char *get_status(struct cluster *c, const char *path)
+static inline const struct value *find_in_status(struct cluster *c, const char *path)
 {
 	struct arena *a = &c->w.arena;
 	const struct value status = volume_document_get(
 		a, fake_client_get(&c->w.client, a, CLAIMS, "n", "c"), VOLUME_BACKUP_STATUS_NOTE);
 
-	return value_cstr(a, value_path(&status, path));
+	return value_path(&status, path);
+}
+
+static inline const char *get_status(struct cluster *c, const char *path)
+{
+	return value_cstr(&c->w.arena, find_in_status(c, path));
 }
 
 static inline const char *get_problem(struct cluster *c)

@@ -393,8 +393,10 @@ TEST(volume_backups, a_damaged_repository_in_the_bucket_gets_a_successor)
 	start(&c, REQUEST("once"), "");
 	run(&c, MINUTE, SOUND);
 	CHECK_STR(run(&c, DAY, DAMAGED), "check");
+	CHECK(value_true(find_in_status(&c, "last.damaged")));
 	request_backup(&c);
 	run(&c, MINUTE, DONE("2", ""));
+	CHECK(find_in_status(&c, "last.damaged") == NULL);
 	CHECK_STR(list_backups(&c, "e1"), "1");
 	CHECK_STR(list_backups(&c, "e1n1"), "2");
 	world_deinit(&c.w);
@@ -426,6 +428,25 @@ TEST(volume_backups, the_host_of_a_directory_gets_no_password_while_another_node
 		CHECK_STR(list_calls(&c), "");
 		world_deinit(&c.w);
 	}
+}
+
+TEST(volume_backups, no_task_waits_for_a_directory_whose_node_was_removed)
+{
+	struct cluster c;
+
+	start(&c, REQUEST("once"), "");
+	use_nodes(&c);
+	c.target.uses_nodes = false;
+	c.target.directory_node = "b";
+	c.target.directory_id = "1d";
+	c.target.directory = "1d:/mnt";
+	run(&c, MINUTE, DONE("1", ""));
+	CHECK(value_true(find_in_status(&c, "last.directory")));
+	fake_client_remove(&c.w.client, "nodes", "", "b");
+	request_backup(&c);
+	run(&c, 1000, DONE("2", ""));
+	CHECK(strstr(get_problem(&c), "backup configure --directory") != NULL);
+	world_deinit(&c.w);
 }
 
 TEST(volume_backups, a_default_backup_that_cannot_be_had_is_no_problem)

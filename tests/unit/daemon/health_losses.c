@@ -10,7 +10,11 @@
 #define WORKING     NODE("a", "True", OLD) NODE("b", "True", OLD)
 #define DEAD(since) NODE("a", "Unknown", since) NODE("b", "True", OLD)
 #define SAVED       "tripod.io/backup-status: '{\"last\": {\"time\": \"1970-01-01T00:30:00Z\"}}'"
-#define DECLINED    "tripod.io/backup: 'off'"
+#define SAVED_ON_A(more)                                                                           \
+	"tripod.io/backup-status: '{\"last\": {\"time\": \"1970-01-01T00:30:00Z\", \"store\": "    \
+	"\"a\"" more "}}'"
+#define IN_DIRECTORY SAVED_ON_A(", \"directory\": true")
+#define DECLINED     "tripod.io/backup: 'off'"
 #define CLAIM(created, notes)                                                                      \
 	"persistentvolumeclaims: [{metadata: {namespace: s, name: v, creationTimestamp: " created  \
 	", annotations: {" notes "}}, spec: {volumeName: pv}, status: {phase: Bound}}], "
@@ -49,6 +53,13 @@ static const struct health_case cases[] = {
 	  "error node a; warning volume s/v; effect pod s/x", "is on a node that is down" },
 	{ LOCAL(DEAD(OLD), OLD, SAVED, ""), "error node a; warning volume s/v",
 	  "its last backup is 30m old" },
+	{ LOCAL(WORKING, LONG_AGO, IN_DIRECTORY, ""), "" },
+	{ LOCAL(DEAD(OLD), OLD, IN_DIRECTORY, ""), "error node a; warning volume s/v",
+	  "mount the directory" },
+	{ LOCAL(DEAD(OLD), OLD, SAVED_ON_A(""), ""), "error node a; warning volume s/v",
+	  "lists an earlier backup" },
+	{ LOCAL(DEAD(OLD), OLD, "tripod.io/filled-from: u", ""), "error node a; warning volume s/v",
+	  "lists an earlier backup" },
 	{ LOCAL(DEAD(NEW_TIME), OLD, "", ""), "error node a" },
 	{ LOCAL(NODE("b", "True", OLD), OLD, SAVED, USER("phase: Pending")),
 	  "warning volume s/v; effect pod s/x", "node a, which does not exist; its last backup" },

@@ -140,6 +140,20 @@ int64_t volume_risk_last_backup_s(const struct value *claim, const struct value 
 	return last_s;
 }
 
+static void read_backup(struct arena *a, const struct volume_index *index, const struct value *last,
+			struct volume_risk *r)
+{
+	const int64_t consistent_s = read_time(last, "consistentTime");
+
+	r->restored_age_s =
+		max(consistent_s != 0 ? index->now_s - consistent_s : 0, r->backup_age_s);
+	r->is_backup_consistent = value_true(value_get(last, "consistent"));
+	r->is_backup_damaged = value_true(value_get(last, "damaged"));
+	r->is_backup_in_directory = value_true(value_get(last, "directory"));
+	if (!value_empty(value_get(last, "store")))
+		r->backup = find_place(a, index, value_get_cstr(a, last, "store"));
+}
+
 /* The claim of an ephemeral volume ends with its pod anyway. */
 static bool is_declined(struct arena *a, const struct value *claim, const struct value *class)
 {
@@ -154,17 +168,18 @@ static bool is_declined(struct arena *a, const struct value *claim, const struct
 /* A backup in the cluster is lost with its machine, and with the site. */
 static void decide_fates(struct volume_risk *r)
 {
-	const bool has_backup = r->backup_age_s >= 0;
+	const bool has_backup = r->backup_age_s >= 0,
+		   is_whole = has_backup && !r->is_backup_damaged;
 
 	ASSERT(r->copy_count > 0);
 	r->machine = find_vital_machine(r);
 	r->has_backup_elsewhere = has_backup && r->backup.reach != REACH_GONE &&
 				  (r->backup.node == NULL || r->machine == NULL ||
 				   strcmp(r->backup.node, r->machine) != 0);
-	r->with_site = has_backup && r->backup.node == NULL ? FATE_SINCE_BACKUP : FATE_EVERYTHING;
+	r->with_site = is_whole && r->backup.node == NULL ? FATE_SINCE_BACKUP : FATE_EVERYTHING;
 	if (r->machine == NULL)
 		r->with_machine = FATE_NOTHING;
-	else if (r->has_backup_elsewhere && r->backup.reach == REACH_WORKS)
+	else if (is_whole && r->has_backup_elsewhere && r->backup.reach == REACH_WORKS)
 		r->with_machine = FATE_SINCE_BACKUP;
 	else
 		r->with_machine = FATE_EVERYTHING;
@@ -188,9 +203,8 @@ struct volume_risk volume_risk_assess(struct arena *a, const struct volume_index
 
 	r.backup_obstacle =
 		value_cstr(a, value_get(&status, "problem") ?: value_get(&status, "skipped"));
-	r.is_backup_consistent = value_true(value_path(&status, "last.consistent"));
-	if (last_s != 0 && !value_empty(value_path(&status, "last.store")))
-		r.backup = find_place(a, index, value_cstr(a, value_path(&status, "last.store")));
+	if (last_s != 0)
+		read_backup(a, index, value_get(&status, "last"), &r);
 	if (!value_is(value_path(claim, "status.phase"), "Bound"))
 		return r;
 	if (record != NULL) {
@@ -205,19 +219,20 @@ struct volume_risk volume_risk_assess(struct arena *a, const struct volume_index
 		return r;
 	decide_fates(&r);
 	r.is_neglected =
-		r.machine != NULL && !r.has_backup_elsewhere && !r.is_declined &&
-		index->node_count > 1 && !value_true(value_get(&status, "empty")) &&
+		r.machine != NULL && !r.has_backup_elsewhere && !r.is_backup_in_directory &&
+		!r.is_declined && index->node_count > 1 &&
+		!value_true(value_get(&status, "empty")) &&
 		index->now_s - read_time(claim, "metadata.creationTimestamp") > FIRST_BACKUP_S;
 	return r;
 }
 
 /* ---- words ---- */
 
-static const char *format_age(struct arena *a, const struct volume_risk *r)
+static const char *format_age(struct arena *a, int64_t age_s)
 {
 	char text[TIMESTAMP_TEXT_MAX];
 
-	return arena_strndup(a, text, duration_human(r->backup_age_s, text));
+	return arena_strndup(a, text, duration_human(age_s, text));
 }
 
 static const char *name_place(struct arena *a, struct volume_place place)
@@ -234,10 +249,11 @@ static const char *summarize_backup(struct arena *a, const struct volume_risk *r
 {
 	if (r->backup_age_s < 0)
 		return "none";
-	return arena_printf(a, "%s old%s%s%s", format_age(a, r),
+	return arena_printf(a, "%s old%s%s%s%s", format_age(a, r->backup_age_s),
 			    r->backup.node != NULL ? ", on " : "",
 			    r->backup.node != NULL ? name_place(a, r->backup) : "",
-			    r->is_backup_consistent ? "" : ", not consistent");
+			    r->is_backup_consistent ? "" : ", not consistent",
+			    r->is_backup_damaged ? ", damaged" : "");
 }
 
 const char *volume_risk_describe_backup(struct arena *a, const struct volume_risk *r)
@@ -276,7 +292,7 @@ static const char *describe_fate(struct arena *a, const struct volume_risk *r,
 	if (fate == FATE_UNKNOWN || r->is_declined)
 		return "";
 	if (fate == FATE_SINCE_BACKUP)
-		what = arena_printf(a, "the last %s", format_age(a, r));
+		what = arena_printf(a, "the last %s", format_age(a, r->restored_age_s));
 	return machine != NULL ? arena_printf(a, "%s: %s", machine, what) : what;
 }
 

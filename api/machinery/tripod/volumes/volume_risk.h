@@ -41,15 +41,17 @@ struct volume_risk {
 	bool is_replicated;
 	int64_t backup_age_s;       /* Negative: there is no backup. */
 	struct volume_place backup; /* Its node is NULL if the backup is outside of the cluster. */
-	bool is_backup_consistent;
+	bool is_backup_consistent, is_backup_damaged;
+	bool is_backup_in_directory; /* Its disk or NAS may outlast the node that serves it. */
+	int64_t restored_age_s; /* Of the backup that a restore takes, which prefers a consistent one. */
 	const char *backup_obstacle; /* Why the last attempt has saved nothing, or "". */
 	bool has_backup_elsewhere;   /* Than on `machine`, if perhaps on a node that is down. */
 	const char *machine;         /* The one on which the data depends; NULL = none. */
 	enum volume_fate with_machine, with_site;
 	bool is_declined; /* Its owner wants no backups. */
 	/*
-	 * One machine would take everything, another could help, no first backup is awaited, and the
-	 * last attempt has not found the volume empty.
+	 * One machine would take everything, another could help, no first backup is awaited, the last
+	 * attempt has not found the volume empty, and the owner has chosen no directory that has one.
 	 */
 	bool is_neglected;
 };
