@@ -21,7 +21,8 @@ if vm_has_kvm; then
 	vm_processor=(-accel kvm -accel tcg -cpu 'max,-avx,-avx2')
 else
 	# A plain model: QEMU emulates the string instructions, which newer ones announce as fast, a byte at a time.
-	vm_processor=(-accel tcg -cpu 'qemu64,+rdrand')
+	# After cmpxchg16b, QEMU 7.2 now and then leaves garbage in the flags, and the guest's kernel dies of a double fault.
+	vm_processor=(-accel tcg -cpu 'qemu64,+rdrand,-cx16')
 	# Translated code is kept by virtual address. With random addresses each new process would have its libraries translated again.
 	vm_parameters+=' norandmaps init_on_alloc=0 cryptomgr.notests'
 	vm_parameters+=' rodata=off nowatchdog randomize_kstack_offset=off hardened_usercopy=off transparent_hugepage=madvise'
