@@ -19,6 +19,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "agent/network/wireguard/wg_mesh.h"
 #include "agent/storage/replicated/filter_rules.h"
 #include "agent/storage/replicated/kernel/kernel.h"
 
@@ -364,15 +365,22 @@ static struct err *probe_port(int fd, const struct ip *source, const struct ip *
 	const socklen_t from_len = ip_to_socket(source, 0, &from),
 			to_len = ip_to_socket(address, port, &to);
 	const struct timeval timeout = { .tv_sec = CONNECT_S };
+	const struct cidr tunnel = wg_copy_range(ip_is_v6(address));
 	char text[IP_TEXT_MAX];
+	int error;
 
 	ip_text(address, text);
 	if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
 	    bind(fd, (struct sockaddr *)&from, from_len) == 0 &&
 	    connect(fd, (struct sockaddr *)&to, to_len) == 0)
 		return NULL;
-	return err_errno(errno == EINPROGRESS ? ETIMEDOUT : errno,
-			 "cannot reach the copy at %s, TCP port %u", text, port);
+	error = errno == EINPROGRESS ? ETIMEDOUT : errno;
+	if (cidr_has(&tunnel, address))
+		return err_errno(
+			error,
+			"cannot reach the copy through WireGuard (UDP port %d) at %s, TCP port %u",
+			WG_PORT, text, port);
+	return err_errno(error, "cannot reach the copy at %s, TCP port %u", text, port);
 }
 
 /* With native multipathing each path has a hidden disk too, which has no file in /dev. */

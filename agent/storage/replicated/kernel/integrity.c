@@ -221,8 +221,10 @@ struct err *integrity_grow(const struct kernel_volume *k, const struct gate *g)
 
 	if (!g->facts.has_checksums)
 		return strcmp(g->path, g->disks[PART_DATA]) == 0 ? NULL : pass_through(k, name, g);
-	TRY(device_await_bytes(k->a, g->disks[PART_CHECKSUMS],
-			       checksum_file_bytes(device_bytes(k->a, g->disks[PART_DATA]))));
+	TRY(err_wrap(
+		device_await_bytes(k->a, g->disks[PART_CHECKSUMS],
+				   checksum_file_bytes(device_bytes(k->a, g->disks[PART_DATA]))),
+		"if the checksums of a copy were deleted while in use, stop the pods once"));
 	for (enum copy_part part = 0; part < COPY_PARTS; part++)
 		TRY(device_find(k->a, g->disks[part], &disks[part]));
 	/* To get memory, this process must not wait for a write to the device that it has suspended. */
