@@ -232,7 +232,19 @@ static const char *admit_for_pods(struct builder *b, size_t index, struct wg_mem
 	return find_refusal(b, index);
 }
 
-/* The same. A writer sends from its InternalIP, so firewalls treat it as they do outside the device. */
+/* Not by a node that only reports it as its InternalIP, which could otherwise shut out any other. */
+static bool is_taken_for_copies(const struct builder *b, const struct ip *address)
+{
+	const struct wg_node *owner = map_get(&b->addresses, ip_bytes(address));
+	struct ip of_owner;
+
+	if (owner == NULL)
+		return false;
+	of_owner = wg_copy_address(owner->name, ip_is_v6(address));
+	return ip_eq(&of_owner, address);
+}
+
+/* As admit_for_pods. A writer sends from its InternalIP, so firewalls treat it as they do outside the device. */
 static const char *admit_for_copies(struct builder *b, size_t index, struct wg_member *member)
 {
 	const struct wg_node *n = b->nodes[index];
@@ -246,7 +258,7 @@ static const char *admit_for_copies(struct builder *b, size_t index, struct wg_m
 	    map_get(&b->addresses, ip_bytes(internal)) != n)
 		return "Volumes cannot reach this node: its InternalIP is unusable, or belongs to "
 		       "another node";
-	if (ip_eq(&address, &b->site->copies) || map_get(&b->addresses, ip_bytes(&address)) != NULL)
+	if (ip_eq(&address, &b->site->copies) || is_taken_for_copies(b, &address))
 		return "Volumes cannot reach this node: its name yields the same address in "
 		       "WireGuard as that of another node. Let it join under another name";
 	member->networks[member->network_count++] = cidr_of_ip(&address);

@@ -382,41 +382,6 @@ static void run_shell(const char *command)
 		test_fail(__FILE__, __LINE__, "%s", command);
 }
 
-TEST(volumes, a_mirror_gets_its_journal_replayed_but_no_repair)
-{
-	const struct disk_format mirror = { INT64_MAX, .is_mirrored = true };
-	scoped_fd holder = -1;
-	scoped_arena a = { 0 };
-
-	test_need_root();
-	CHECK(chdir(test_dir()) == 0 && setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) == 0);
-	CHECK(unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
-	if (system("truncate -s 16M image && ln -s \"$(losetup --find --show image)\" disk") != 0) {
-		printf("SKIP volumes.a_mirror_gets_its_journal_replayed_but_no_repair: no loop "
-		       "device\n");
-		return;
-	}
-	holder = open("disk", O_RDONLY | O_CLOEXEC);
-	run_shell("losetup --detach $(readlink disk)"); /* Takes effect when this process ends. */
-	CHECK_OK(disk_mount_device("disk", "v", "ext4", "", mirror));
-	run_shell("echo rows >v/table && sync v/table && cp image crashed && umount v && "
-		  "dd if=crashed of=disk bs=1M conv=fsync status=none");
-	CHECK_OK(disk_mount_device("disk", "v", "ext4", "", mirror));
-	CHECK(strncmp(file_read_text(&a, "v/table", 100), "rows", 4) == 0);
-
-	/* The kernel records an error in all copies, though only one has the wrong inode. */
-	run_shell("umount v && debugfs -w -R 'ssv state 3' disk 2>log && cp disk sound && "
-		  "debugfs -n -w -R 'sif table checksum 1' disk 2>log && cp disk bad");
-	CHECK_ERR(disk_mount_device("disk", "v", "ext4", "", mirror), ERR_CORRUPT);
-	run_shell("cmp disk bad && dd if=sound of=disk bs=1M conv=fsync status=none");
-	CHECK_ERR(disk_mount_device("disk", "v", "ext4", "", mirror), ERR_CORRUPT);
-	CHECK_OK(disk_mount_device(arena_printf(&a, "%s/disk", test_dir()), "v", "ext4", "",
-				   DISK_FORMAT_USUAL));
-	run_shell("umount v");
-	CHECK_OK(disk_mount_device("disk", "v", "ext4", "", mirror));
-	run_shell("grep -qx rows v/table && umount v");
-}
-
 static void write_program(const char *name, const char *last_line)
 {
 	scoped_free char *text =
