@@ -92,10 +92,12 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/version.h
 $(daemon_libdaemon_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 daemon/libdaemon_a-version.$(OBJEXT): daemon/commit.h
-# Libraries to link.
-DAEMON_LIBS = health/libhealth.a daemon/libdaemon.a $(AGENT_LIBS) api/client/libclient.a $(APISERVER_LIBS) \
-	api/machinery/libmachinery.a proto/libk8s.a store/libstore.a net/libnet.a proto/libproto.a \
-	base/libbase.a $(ZLIB_LIBS) $(YAML_LIBS) $(PCRE2_LIBS) $(NET_LIBS) $(RAFT_LIBS) $(SQLITE_LIBS) \
+# Libraries to link. The agent's store of backups calls back into libdaemon.a, which is therefore
+# named twice.
+DAEMON_LIBS = health/libhealth.a daemon/libdaemon.a $(AGENT_LIBS) daemon/libdaemon.a \
+	api/client/libclient.a $(APISERVER_LIBS) api/machinery/libmachinery.a proto/libk8s.a \
+	store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
+	$(ZLIB_LIBS) $(YAML_LIBS) $(PCRE2_LIBS) $(NET_LIBS) $(RAFT_LIBS) $(SQLITE_LIBS) \
 	$(YYJSON_LIBS) $(AGENT_LDADD) -lm
 
 # The commit that is built. A tarball has it in a file of its top directory, which may be inside a git tree of something else.
