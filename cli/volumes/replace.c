@@ -198,6 +198,16 @@ static struct err *mount_volumes(struct replacer *r, struct value *ret_claim)
 			     value_get(&r->state, "placement"));
 }
 
+/* The masters tell the temporary claim why its volume is local. The final claim gets that volume. */
+static void keep_reason(struct replacer *r, const struct value *temporary)
+{
+	const struct value *why = metadata_annotation(temporary, DEFAULT_CLASS_LOCAL_NOTE);
+
+	if (why != NULL)
+		value_set(r->a, metadata_annotations(value_get(&r->state, "template")),
+			  DEFAULT_CLASS_LOCAL_NOTE, *why);
+}
+
 /* A volume that was made by hand may have data of its own. */
 static struct err *prepare_volume(struct replacer *r)
 {
@@ -213,6 +223,7 @@ static struct err *prepare_volume(struct replacer *r)
 	if (!is_empty && metadata_annotation(&volume, "pv.kubernetes.io/provisioned-by") == NULL)
 		return err_new(ERR_CONFLICT, "the new volume %s is not empty",
 			       get_text(r, "newVolume"));
+	keep_reason(r, &claim);
 	value_set_str(r->a, &r->state, "newUid", metadata_uid(r->a, &claim));
 	value_set_str(r->a, &r->state, "reclaimPolicy",
 		      value_cstr(r->a, value_path(&volume, "spec.persistentVolumeReclaimPolicy")));
