@@ -50,12 +50,25 @@ static void judge_bad_blocks(struct judge *j, const struct replicated_record *r)
 			      arena_time_text(j->a, c->damaged_s * 1000), .part = c->node);
 }
 
+/* `name` is NAMESPACE/NAME. */
+static const struct value *find_claim(const struct judge *j, const char *name)
+{
+	return value_get(&j->names, arena_printf(j->a, "persistentvolumeclaims %s", name));
+}
+
+/* A restore or a move gives the claim a new volume, and keeps the old one with the claim's name. */
+static bool is_replaced(const struct judge *j, const struct value *volume, const char *claim)
+{
+	const struct value *bound = value_path(find_claim(j, claim), "spec.volumeName");
+
+	return !value_empty(bound) && !bytes_eq(value_bytes(bound), metadata_name_bytes(volume));
+}
+
 /* "; it has no backup", or "" if the claim is not known. */
 static const char *mention_backup(const struct judge *j, const struct volume_index *index,
 				  const char *name)
 {
-	const struct value *claim =
-		value_get(&j->names, arena_printf(j->a, "persistentvolumeclaims %s", name));
+	const struct value *claim = find_claim(j, name);
 	struct volume_risk risk;
 
 	if (claim == NULL)
@@ -75,7 +88,16 @@ static void judge_copies(struct judge *j, const struct volume_index *index,
 
 	judge_volume_limits(j, &r);
 	judge_bad_blocks(j, &r);
-	if (value_is(phase, "Unavailable")) {
+	if (value_is(phase, "Unavailable") && is_replaced(j, volume, claim)) {
+		f.level = FINDING_WARNING;
+		f.text = arena_printf(j->a,
+				      "no node with a current copy works; the claim %s has another "
+				      "volume now",
+				      claim);
+		f.advice = "if nobody needs its data, delete its PersistentVolume and then this "
+			   "volume";
+		claim = "";
+	} else if (value_is(phase, "Unavailable")) {
 		f.level = FINDING_ERROR;
 		f.text = arena_printf(j->a, "no node with a current copy works%s",
 				      mention_backup(j, index, claim));

@@ -67,6 +67,9 @@ static const struct health_case cases[] = {
 	{ OBJECTS(CLAIM(OLD, "") "replicatedvolumes: [{metadata: {name: pv}, status: {phase: "
 				 "Unavailable, claim: s/v}}]"),
 	  "error volume s/v", "works; it has no backup" },
+	{ OBJECTS(CLAIM(OLD, "") "replicatedvolumes: [{metadata: {name: old}, status: {phase: "
+				 "Unavailable, claim: s/v}}]"),
+	  "warning volume old", "the claim s/v has another volume now" },
 };
 
 TEST(health, says_what_is_lost_with_a_machine)
