@@ -11,7 +11,7 @@
 #   machine_wait N                    waits until it has an address and runs commands
 #   on N COMMANDS                     runs shell commands there
 #   machine_cut N                     cuts its power
-#   machine_limit_disk N IOPS         limits the reads and writes of its disk; 0 = no limit
+#   machine_limit_disk N IOPS [BYTES] limits the requests and the bytes of its disk in a second; 0 = no limit
 #   machine_describe N                prints what can be seen from outside of a machine that does not answer
 #   machine_lease N ADDRESS           DHCP gives it this address from now on; machine_addresses[N] has it
 #   machines_end                      to be called by the trap EXIT
@@ -175,7 +175,7 @@ with socket.socket(socket.AF_UNIX) as s:
 sys.exit(1)' "$machines_root-$1.monitor" "$2"
 }
 machine_limit_disk() {
-	machine_monitor "$1" "block_set_io_throttle virtio0 0 0 0 $2 0 0" >/dev/null
+	machine_monitor "$1" "block_set_io_throttle virtio0 ${3:-0} 0 0 $2 0 0" >/dev/null
 }
 # The keys make a kernel that still takes interrupts print its blocked and running tasks.
 machine_describe() {
