@@ -2,6 +2,8 @@ AC_PREREQ([2.71])
 AC_INIT([tripod], [0.3.0])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_SRCDIR([base/err.h])
+m4_syscmd([dist/list-sources])
+m4_assert(m4_sysval == 0)
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects no-dist-gzip dist-xz -Wall -Wno-portability])
 AM_SILENT_RULES([yes])
 AC_USE_SYSTEM_EXTENSIONS
@@ -80,6 +82,9 @@ TRIPOD_TRY([LDFLAGS], [-Wl,-z,pack-relative-relocs], [TRIPOD_LDFLAGS])
 AC_SUBST([TRIPOD_CFLAGS])
 AC_SUBST([TRIPOD_WARN])
 AC_SUBST([TRIPOD_LDFLAGS])
+dnl automake allows options of the linker among libraries only as substitutions.
+AC_SUBST([START_GROUP], ["-Wl,--start-group"])
+AC_SUBST([END_GROUP], ["-Wl,--end-group"])
 
 PKG_CHECK_MODULES([UV], [libuv >= 1.44])
 PKG_CHECK_MODULES([SQLITE], [sqlite3 >= 3.40])

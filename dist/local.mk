@@ -2,7 +2,7 @@
 EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md package.json quickstart examples dist/deb dist/deb-runc dist/dependencies dist/deb-scripts dist/image dist/packages dist/tripod-master.service.in dist/tripod-agent.service.in
 EXTRA_DIST += install.sh dist/release dist/release-tree dist/release-contents dist/openrc-service dist/logrotate dist/tripod.spec
 EXTRA_DIST += dist/components.py dist/repositories dist/sbom dist/security-check dist/sign dist/client dist/ansible
-EXTRA_DIST += dist/archive dist/debian-root dist/inputs.lock dist/lib dist/lock
+EXTRA_DIST += dist/archive dist/debian-root dist/inputs.lock dist/lib dist/list-sources dist/lock
 EXTRA_DIST += dist/develop CONTRIBUTING.md SECURITY.md $(wildcard $(srcdir)/[a-z]*/README.md)
 
 host_functions = tree=`cd $(srcdir) && pwd -P`; . $(srcdir)/dist/lib/host.sh
@@ -46,4 +46,4 @@ CLEANFILES += $(nodist_systemdsystemunit_DATA) $(man_MANS) $(completions)
 dist-hook:
 	@$(host_functions); source_commit >$(distdir)/commit && touch -d @`source_time` $(distdir)/commit
 	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters tests/runner \
-		tests/consistency tests/inputs tests/results.tsv tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x
+		tests/consistency tests/inputs tests/results.tsv tests/mutation tests/ui tests/unit | tar -C $(distdir) --mode=u+w -x

@@ -4,40 +4,7 @@
 noinst_LIBRARIES += proto/libk8s.a
 noinst_PROGRAMS += proto/gen/protoc-gen-tripod
 
-proto_k8s_files = \
-	proto/k8s/admission_v1.proto \
-	proto/k8s/admissionregistration_v1.proto \
-	proto/k8s/apidiscovery_v2.proto \
-	proto/k8s/apiextensions_v1.proto \
-	proto/k8s/apiregistration_v1.proto \
-	proto/k8s/apps_v1.proto \
-	proto/k8s/authentication_v1.proto \
-	proto/k8s/authorization_v1.proto \
-	proto/k8s/autoscaling_v1.proto \
-	proto/k8s/autoscaling_v2.proto \
-	proto/k8s/batch_v1.proto \
-	proto/k8s/certificates_v1.proto \
-	proto/k8s/coordination_v1.proto \
-	proto/k8s/core_v1.proto \
-	proto/k8s/discovery_v1.proto \
-	proto/k8s/events_v1.proto \
-	proto/k8s/flowcontrol_v1.proto \
-	proto/k8s/intstr.proto \
-	proto/k8s/meta_v1.proto \
-	proto/k8s/metrics_v1.proto \
-	proto/k8s/metrics_v1beta1.proto \
-	proto/k8s/networking_v1.proto \
-	proto/k8s/node_v1.proto \
-	proto/k8s/policy_v1.proto \
-	proto/k8s/quantity.proto \
-	proto/k8s/rbac_v1.proto \
-	proto/k8s/resource_v1.proto \
-	proto/k8s/runtime.proto \
-	proto/k8s/scheduling_v1.proto \
-	proto/k8s/scheduling_v1alpha3.proto \
-	proto/k8s/storage_v1.proto \
-	proto/k8s/storagemigration_v1.proto \
-	proto/k8s/tripod_v1.proto
+proto_k8s_files = $(proto_files.proto.k8s)
 EXTRA_DIST += proto/k8s/README.md proto/upstream
 
 proto_gen_out = proto/out/options.pb-c.c proto/out/options.pb-c.h \
@@ -54,11 +21,7 @@ proto/out/options.stamp: proto/options.proto
 		$(top_srcdir)/proto/options.proto google/protobuf/descriptor.proto google/protobuf/compiler/plugin.proto && \
 		mv $@.t $@
 
-proto_gen_protoc_gen_tripod_SOURCES = \
-	proto/gen/emit.c \
-	proto/gen/main.c \
-	proto/gen/model.c \
-	proto/gen/model.h
+proto_gen_protoc_gen_tripod_SOURCES = proto/gen/main.c $(c_files.proto.gen)
 nodist_proto_gen_protoc_gen_tripod_SOURCES = $(proto_gen_out)
 proto_gen_protoc_gen_tripod_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
 proto_gen_protoc_gen_tripod_LDADD = base/libbase.a $(PROTOBUF_C_LIBS)
@@ -81,9 +44,7 @@ nodist_proto_libk8s_a_SOURCES = $(proto_k8s_out)
 # --- our own messages ---
 
 # protoc-c: proto/<directory>/<file>.proto becomes proto/out/<directory>/<file>.pb-c.[ch] in the build directory, included as
-# "proto/out/<directory>/<file>.pb-c.h". List a new file in pb_c, and make the objects that include it depend on
-#   $(store_libstore_a_OBJECTS): | $(pb_c_h)
-# so that a single target can be made from an empty build directory.
+# "proto/out/<directory>/<file>.pb-c.h". List a new file in pb_c.
 pb_c =
 pb_c_h = $(pb_c:%=proto/out/%.pb-c.h)
 BUILT_SOURCES += $(pb_c_h)
@@ -95,9 +56,7 @@ proto/out/%.pb-c.c proto/out/%.pb-c.h: $(top_srcdir)/proto/%.proto
 
 noinst_LIBRARIES += proto/libproto.a
 proto_libproto_a_SOURCES =
-proto_libproto_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 nodist_proto_libproto_a_SOURCES =
-$(proto_libproto_a_OBJECTS): | $(pb_c_h)
 
 # ---- tripod/: the store's log and peer link ----
 pb_c += tripod/log tripod/peer tripod/idle

@@ -31,9 +31,8 @@ print-thread-check-programs:
 generated-sources: $(BUILT_SOURCES)
 # For tests/lint and dist/develop: the flags of all files, for clang.
 print-lint-flags:
-	@echo '-D_GNU_SOURCE -DPACKAGE_VERSION=\"$(PACKAGE_VERSION)\" -DLIBEXECDIR=\"/\" $(AM_CPPFLAGS) $(UV_CFLAGS) $(SQLITE_CFLAGS) $(PROTOBUF_C_CFLAGS) $(NGHTTP2_CFLAGS)' \
-		'$(OPENSSL_CFLAGS) $(RAFT_CFLAGS) $(URCU_CFLAGS) $(YYJSON_CFLAGS) $(YAML_CFLAGS) $(PCRE2_CFLAGS) $(LLHTTP_CFLAGS)' \
-		'$(ARCHIVE_CFLAGS) $(CURL_CFLAGS) -std=gnu17 $(TRIPOD_WARN) -Werror'
+	@echo '-D_GNU_SOURCE -DPACKAGE_VERSION=\"$(PACKAGE_VERSION)\" -DLIBEXECDIR=\"/\" $(AM_CPPFLAGS)' \
+		'-std=gnu17 $(TRIPOD_WARN) -Werror'
 
 # The coverage of the unit tests, in a build directory with --enable-coverage.
 coverage: check-programs
@@ -48,44 +47,19 @@ coverage-report:
 		--txt coverage/lines.txt --csv coverage/files.csv $(GCOVR_OPTIONS) .
 	awk -F, -f $(top_srcdir)/tests/runner/coverage.awk coverage/files.csv | sort | tee coverage/summary.txt
 
+fake_cluster = tests/lib/fake_client.c tests/lib/fake_clock.c
+# For a program whose fixture defines some functions of a file that the linker needs for others. The fixture comes first.
+with_stubs = -Wl,--allow-multiple-definition
+
 check_LIBRARIES = tests/lib/libtest.a
 tests_lib_libtest_a_SOURCES = tests/unit/tables.h tests/lib/test.c tests/unit/root.h tests/lib/test.h
 
 check_PROGRAMS += tests/unit/base/check-base
-tests_unit_base_check_base_SOURCES = \
-	tests/unit/base/address.c \
-	tests/unit/base/arena.c \
-	tests/unit/base/array.c \
-	tests/unit/base/backoff.c \
-	tests/unit/base/buf.c \
-	tests/unit/base/dir_scan.c \
-	tests/unit/base/disk_space.c \
-	tests/unit/base/encoding.c \
-	tests/unit/base/err.c \
-	tests/unit/base/file.c \
-	tests/unit/base/heap.c \
-	tests/unit/base/ip.c \
-	tests/unit/base/log.c \
-	tests/unit/base/malloc_arenas.c \
-	tests/unit/base/map.c \
-	tests/unit/base/mem.c \
-	tests/unit/base/metrics.c \
-	tests/unit/base/mountinfo.c \
-	tests/unit/base/parallel.c \
-	tests/unit/base/processes.c \
-	tests/unit/base/crash.c \
-	tests/unit/base/progress.c \
-	tests/unit/base/program.c \
-	tests/unit/base/rand.c \
-	tests/unit/base/url.c \
-	tests/unit/base/versions.c \
-	tests/unit/base/sm.c \
-	tests/unit/base/system_clock.c
+tests_unit_base_check_base_SOURCES = $(c_files.tests.unit.base)
 tests_unit_base_check_base_LDADD = tests/lib/libtest.a base/libbase.a
 
 # --- the simulator (tests/sim): its libraries, and the tests of its parts ---
 check_LIBRARIES += tests/sim/libsim.a
-tests_sim_libsim_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(SQLITE_CFLAGS) $(URCU_CFLAGS)
 tests_sim_libsim_a_SOURCES = \
 	tests/sim/fs.c \
 	tests/sim/fs.h \
@@ -96,87 +70,28 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/net.c \
 	tests/sim/net.h \
 	tests/sim/vfs.c
-$(tests_sim_libsim_a_OBJECTS): | $(pb_c_h)
 
 check_PROGRAMS += tests/unit/sim/check-sim
-tests_unit_sim_check_sim_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS)
-tests_unit_sim_check_sim_SOURCES = \
-	tests/sim/cluster_health.c \
-	tests/sim/cluster_health.h \
-	tests/sim/cluster_rules.c \
-	tests/sim/cluster_rules.h \
-	tests/sim/stream.c \
-	tests/sim/stream.h \
-	tests/unit/sim/disk.c \
-	tests/unit/sim/health.c \
-	tests/unit/sim/history.c \
-	tests/unit/sim/linear.c \
-	tests/unit/sim/net.c \
-	tests/unit/sim/rules.c \
-	tests/unit/sim/state.c \
-	tests/unit/sim/stream.c \
-	tests/unit/sim/wal.c
-$(tests_unit_sim_check_sim_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
-tests_unit_sim_check_sim_LDADD = tests/sim/libsim.a tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a \
-	api/machinery/libmachinery.a $(MACHINERY_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(NET_LIBS)
+tests_unit_sim_check_sim_SOURCES = $(c_files.tests.unit.sim) tests/sim/cluster_health.c tests/sim/cluster_rules.c \
+	tests/sim/stream.c
+tests_unit_sim_check_sim_LDADD = tests/sim/libsim.a tests/lib/libtest.a $(MACHINERY_LIBS) $(STORE_LIBS)
 
 # One run a seed over the production code of store/; without arguments ten seeds. See tests/sim/main.c.
 check_PROGRAMS += tests/sim/sim
-tests_sim_sim_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS)
-tests_sim_sim_SOURCES = \
-	tests/sim/client.c \
-	tests/sim/elector.c \
-	tests/sim/damage.c \
-	tests/sim/disaster.c \
-	tests/sim/encryption.c \
-	tests/sim/fault.c \
-	tests/sim/job.c \
-	tests/sim/job.h \
-	tests/sim/lease.c \
-	tests/sim/main.c \
-	tests/sim/member.c \
-	tests/sim/membership.c \
-	tests/sim/idle.c \
-	tests/sim/sim.c \
-	tests/sim/sim.h \
-	tests/sim/watcher.c \
-	tests/sim/witness.c
-$(tests_sim_sim_OBJECTS): | $(pb_c_h)
+tests_sim_sim_SOURCES = tests/sim/client.c tests/sim/elector.c tests/sim/damage.c tests/sim/disaster.c tests/sim/encryption.c \
+	tests/sim/fault.c tests/sim/job.c tests/sim/job.h tests/sim/lease.c tests/sim/main.c tests/sim/member.c tests/sim/membership.c \
+	tests/sim/idle.c tests/sim/sim.c tests/sim/sim.h tests/sim/watcher.c tests/sim/witness.c
 tests_sim_sim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rand_secure -Wl,--wrap=rand_secure_u64
-tests_sim_sim_LDADD = tests/sim/libsim.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
-	$(RAFT_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(NET_LIBS)
+tests_sim_sim_LDADD = tests/sim/libsim.a $(STORE_LIBS)
 # Masters, controllers, scheduler and hollow nodes in one world. See tests/sim/cluster_main.c.
 check_PROGRAMS += tests/sim/cluster
-tests_sim_cluster_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS) $(LLHTTP_CFLAGS) $(OPENSSL_CFLAGS)
-tests_sim_cluster_SOURCES = \
-	tests/sim/cluster.c \
-	tests/sim/cluster.h \
-	tests/sim/cluster_health.c \
-	tests/sim/cluster_health.h \
-	tests/sim/cluster_fencing.c \
-	tests/sim/cluster_large.c \
-	tests/sim/cluster_main.c \
-	tests/sim/cluster_master.c \
-	tests/sim/cluster_mishaps.c \
-	tests/sim/cluster_mishaps.h \
-	tests/sim/cluster_node.c \
-	tests/sim/cluster_outages.c \
-	tests/sim/cluster_pods.c \
-	tests/sim/cluster_pods.h \
-	tests/sim/cluster_probes.c \
-	tests/sim/cluster_process.c \
-	tests/sim/cluster_random.c \
-	tests/sim/cluster_rollout.c \
-	tests/sim/cluster_rules.c \
-	tests/sim/cluster_rules.h \
-	tests/sim/cluster_scenario.h \
-	tests/sim/cluster_user.c \
-	tests/sim/job.c \
-	tests/sim/job.h \
-	tests/sim/stream.c \
-	tests/sim/stream_handover.c \
-	tests/sim/stream.h
-$(tests_sim_cluster_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_sim_cluster_SOURCES = tests/sim/cluster.c tests/sim/cluster.h tests/sim/cluster_health.c tests/sim/cluster_health.h \
+	tests/sim/cluster_fencing.c tests/sim/cluster_large.c tests/sim/cluster_main.c tests/sim/cluster_master.c \
+	tests/sim/cluster_mishaps.c tests/sim/cluster_mishaps.h tests/sim/cluster_node.c tests/sim/cluster_outages.c \
+	tests/sim/cluster_pods.c tests/sim/cluster_pods.h tests/sim/cluster_probes.c tests/sim/cluster_process.c \
+	tests/sim/cluster_random.c tests/sim/cluster_rollout.c tests/sim/cluster_rules.c tests/sim/cluster_rules.h \
+	tests/sim/cluster_scenario.h tests/sim/cluster_user.c tests/sim/job.c tests/sim/job.h tests/sim/stream.c \
+	tests/sim/stream_handover.c tests/sim/stream.h
 tests_sim_cluster_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rand_secure -Wl,--wrap=rand_secure_u64 -Wl,--wrap=loop_new \
 	-Wl,--wrap=urcu_memb_call_rcu -Wl,--wrap=leader_lease_take -Wl,--wrap=store_write_submit \
 	-Wl,--wrap=hollow_open -Wl,--wrap=hollow_event -Wl,--wrap=node_open
@@ -191,37 +106,24 @@ check-sim: tests/sim/sim
 
 # --- load and checks over the etcd API (tests/bench, tests/e2e) ---
 check_LIBRARIES += tests/lib/libetcdclient.a
-tests_lib_libetcdclient_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_lib_libetcdclient_a_SOURCES = \
 	tests/lib/etcd_client.c \
 	tests/lib/etcd_client.h \
 	tests/lib/histogram.c \
 	tests/lib/histogram.h
-$(tests_lib_libetcdclient_a_OBJECTS): | $(pb_c_h)
-
-etcd_client_libs = tests/lib/libetcdclient.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS)
 
 check_PROGRAMS += tests/unit/lib/check-lib
-tests_unit_lib_check_lib_SOURCES = tests/unit/lib/histogram.c
+tests_unit_lib_check_lib_SOURCES = $(c_files.tests.unit.lib)
 tests_unit_lib_check_lib_LDADD = tests/lib/libetcdclient.a tests/lib/libtest.a base/libbase.a
 
 EXTRA_PROGRAMS += tests/bench/etcdload
-tests_bench_etcdload_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
-tests_bench_etcdload_SOURCES = \
-	tests/bench/etcdload.c \
-	tests/bench/load.h \
-	tests/bench/load_gap.c \
-	tests/bench/load_process.c \
-	tests/bench/load_unary.c \
-	tests/bench/load_watch.c
-tests_bench_etcdload_LDADD = $(etcd_client_libs)
-$(tests_bench_etcdload_OBJECTS): | $(pb_c_h)
+tests_bench_etcdload_SOURCES = tests/bench/etcdload.c tests/bench/load.h tests/bench/load_gap.c tests/bench/load_process.c \
+	tests/bench/load_unary.c tests/bench/load_watch.c
+tests_bench_etcdload_LDADD = tests/lib/libetcdclient.a $(NET_LIBS)
 
 # The program with bugs for marked objects: tests/lib/crashes/planted.sh.
 EXTRA_PROGRAMS += tests/e2e/planted/tripod
-tests_e2e_planted_tripod_CPPFLAGS = $(cli_libcli_a_CPPFLAGS)
-tests_e2e_planted_tripod_SOURCES = main.c tests/e2e/check/planted.c tests/e2e/check/planted.h \
-	tests/e2e/check/planted_api.c
+tests_e2e_planted_tripod_SOURCES = main.c tests/e2e/check/planted.c tests/e2e/check/planted.h tests/e2e/check/planted_api.c
 tests_e2e_planted_tripod_LDADD = $(CLI_LIBS)
 tests_e2e_planted_tripod_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=cache_read,--wrap=cache_row_new,--wrap=sched_cycle_run,--wrap=sched_pod_new,--wrap=gc_decide \
@@ -229,23 +131,15 @@ tests_e2e_planted_tripod_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=cache_read_work,--wrap=pod_tree_new,--wrap=judge_is_settled \
 	-Wl,--wrap=image_pull_run,--wrap=host_remove_volumes \
 	-Wl,--wrap=health_plan_secrets,--wrap=client_event_read,--wrap=grpc_unpack,--wrap=dashboard_serve
-$(tests_e2e_planted_tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 EXTRA_PROGRAMS += tests/e2e/suitecheck
 tests_e2e_suitecheck_SOURCES = tests/e2e/check/suites/suitecheck.c
-tests_e2e_suitecheck_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
-$(tests_e2e_suitecheck_OBJECTS): proto/out/k8s.stamp
+tests_e2e_suitecheck_LDADD = $(MACHINERY_LIBS)
 
 EXTRA_PROGRAMS += tests/e2e/etcdcheck
-tests_e2e_etcdcheck_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
-tests_e2e_etcdcheck_SOURCES = \
-	tests/e2e/check/check.h \
-	tests/e2e/check/check_read.c \
-	tests/e2e/check/check_watch.c \
-	tests/e2e/check/check_write.c \
-	tests/e2e/check/etcdcheck.c
-tests_e2e_etcdcheck_LDADD = $(etcd_client_libs)
-$(tests_e2e_etcdcheck_OBJECTS): | $(pb_c_h)
+tests_e2e_etcdcheck_SOURCES = tests/e2e/check/check.h tests/e2e/check/check_read.c tests/e2e/check/check_watch.c \
+	tests/e2e/check/check_write.c tests/e2e/check/etcdcheck.c
+tests_e2e_etcdcheck_LDADD = tests/lib/libetcdclient.a $(NET_LIBS)
 
 # Its test compiles it, statically and without sanitizers.
 EXTRA_DIST += \
@@ -280,10 +174,8 @@ bench-witness: tripod tests/bench/etcdload
 
 # The API under load, with nginx beside it and kube-apiserver after it (docs/reference/benchmarks.md), as root. BENCH_API_FLAGS: see tests/bench/bench-api --help.
 EXTRA_PROGRAMS += tests/bench/watchload
-tests_bench_watchload_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_bench_watchload_SOURCES = tests/bench/watchload.c
-tests_bench_watchload_LDADD = $(etcd_client_libs)
-$(tests_bench_watchload_OBJECTS): | $(pb_c_h)
+tests_bench_watchload_LDADD = tests/lib/libetcdclient.a $(NET_LIBS)
 # What h2load preloads; it links to libssl itself.
 tests/bench/client_certificate.so: tests/bench/client_certificate.c
 	$(AM_V_CC)$(MKDIR_P) tests/bench && $(CC) $(AM_CPPFLAGS) $(CFLAGS) -shared -fPIC -o $@ $<

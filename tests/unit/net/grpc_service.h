@@ -19,7 +19,7 @@
 
 #include "net/grpc/grpc.h"
 #include "proto/out/grpc/health.pb-c.h"
-#include "tests/unit/net/http_fixture.h"
+#include "tests/unit/net/http/http_fixture.h"
 
 typedef Grpc__Health__V1__HealthCheckRequest Text;
 

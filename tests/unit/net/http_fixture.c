@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* See http_fixture.h. */
-#include "tests/unit/net/http_fixture.h"
+#include "tests/unit/net/http/http_fixture.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
