@@ -8,6 +8,7 @@
 #include "api/machinery/tripod/fencing.h"
 #include "base/limits.h"
 #include "ctrl/conditions.h"
+#include "proto/out/k8s_numbers.h"
 
 bool pod_is_ended(const struct cache_row *pod)
 {
@@ -149,12 +150,12 @@ static void enqueue_selecting(const struct selecting *s, const struct cache_row 
 			      pod_label_fn *read)
 {
 	struct selector_key label = { read, BYTES("", 0), POD_ANY_LABEL };
-	struct wire w = wire_open(wire_payload(cache_message(pod), 1));
+	struct wire w = wire_open(wire_payload(cache_message(pod), NUMBER_OF_METADATA));
 	struct wire_field f;
 
 	enqueue_requiring(s, pod, &label);
 	while (wire_next(&w, &f)) {
-		if (f.number != 11 || f.type != WIRE_BYTES) /* ObjectMeta.labels */
+		if (f.number != NUMBER_OF(ObjectMeta, labels) || f.type != WIRE_BYTES)
 			continue;
 		label.value = f.payload;
 		enqueue_requiring(s, pod, &label);

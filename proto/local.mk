@@ -32,13 +32,25 @@ $(proto_gen_protoc_gen_tripod_OBJECTS): proto/out/options.stamp
 BUILT_SOURCES += $(proto_k8s_out)
 $(proto_k8s_out): proto/out/k8s.stamp
 	@:
-proto/out/k8s.stamp: $(proto_k8s_files) proto/options.proto proto/gen/protoc-gen-tripod$(EXEEXT)
-	$(AM_V_GEN)$(MKDIR_P) proto/out && touch $@.t && \
-		printf '#!/bin/sh\nexec %s %s\n' '$(EMULATOR)' '$(abs_top_builddir)/proto/gen/protoc-gen-tripod$(EXEEXT)' >proto/gen/run && chmod +x proto/gen/run && \
-		cd $(top_srcdir)/proto && $(PROTOC) -I. --plugin=protoc-gen-tripod=$(abs_top_builddir)/proto/gen/run \
-		--tripod_out=$(abs_top_builddir)/proto/out k8s/*.proto && cd $(abs_top_builddir) && mv $@.t $@
+proto/gen/run: proto/gen/protoc-gen-tripod$(EXEEXT)
+	$(AM_V_GEN)printf '#!/bin/sh\nexec %s %s\n' '$(EMULATOR)' '$(abs_top_builddir)/$<' >$@.t && chmod +x $@.t && mv $@.t $@
+protoc_tripod = $(PROTOC) -I$(top_srcdir)/proto --plugin=protoc-gen-tripod=proto/gen/run
+proto/out/k8s.stamp: $(proto_k8s_files) proto/options.proto proto/gen/run
+	$(AM_V_GEN)touch $@.t && $(protoc_tripod) --tripod_out=proto/out $(proto_k8s_files:proto/%=%) && mv $@.t $@
 
-proto_libk8s_a_SOURCES = proto/kubernetes_version.h proto/tables.h
+# The numbers of fields: see numbers.h. Names of messages may repeat between sets.
+number_sets = k8s store etcd descriptor
+k8s_set = $(proto_k8s_files:proto/%=%)
+store_set = tripod/log.proto tripod/peer.proto tripod/idle.proto
+etcd_set = etcd/kv.proto etcd/rpc.proto
+descriptor_set = google/protobuf/descriptor.proto
+number_headers = $(number_sets:%=proto/out/%_numbers.h)
+BUILT_SOURCES += $(number_headers)
+CLEANFILES += $(number_headers)
+$(number_headers): proto/out/%_numbers.h: $(proto_files.proto) proto/gen/run
+	$(AM_V_GEN)$(protoc_tripod) --tripod_out=$(@F):proto/out $($*_set)
+
+proto_libk8s_a_SOURCES = proto/kubernetes_version.h proto/numbers.h proto/tables.h
 nodist_proto_libk8s_a_SOURCES = $(proto_k8s_out)
 
 # --- our own messages ---

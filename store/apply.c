@@ -15,6 +15,7 @@
 
 #include "base/array.h"
 #include "base/encoding.h"
+#include "proto/out/store_numbers.h"
 #include "store/encryption/command.h"
 #include "store/etcd/etcd_error.h"
 
@@ -65,11 +66,13 @@ bool machine_read_field(struct bytes *b, uint64_t *ret_number, struct bytes *ret
 enum level { LEVEL_ENTRY, LEVEL_COMMAND, LEVEL_BATCH, LEVEL_TXN, LEVEL_OP };
 #define NESTED_FIELDS 10
 static const int8_t nested[][NESTED_FIELDS] = {
-	[LEVEL_ENTRY] = { [2] = LEVEL_COMMAND },
-	[LEVEL_COMMAND] = { [3] = LEVEL_TXN, [9] = LEVEL_BATCH },
-	[LEVEL_BATCH] = { [1] = LEVEL_TXN },
-	[LEVEL_TXN] = { [2] = LEVEL_OP, [3] = LEVEL_OP },
-	[LEVEL_OP] = { [4] = LEVEL_TXN },
+	[LEVEL_ENTRY] = { [NUMBER_OF(log_Entry, command)] = LEVEL_COMMAND },
+	[LEVEL_COMMAND] = { [NUMBER_OF(Command, txn)] = LEVEL_TXN,
+			    [NUMBER_OF(Command, batch)] = LEVEL_BATCH },
+	[LEVEL_BATCH] = { [NUMBER_OF(TxnBatch, txn)] = LEVEL_TXN },
+	[LEVEL_TXN] = { [NUMBER_OF(Txn, success)] = LEVEL_OP,
+			[NUMBER_OF(Txn, failure)] = LEVEL_OP },
+	[LEVEL_OP] = { [NUMBER_OF(Op, txn)] = LEVEL_TXN },
 };
 
 static bool nesting_is_bounded(struct bytes b, enum level level, unsigned int depth)
@@ -468,7 +471,7 @@ Tripod__Log__Command *machine_command_unpack(struct arena *a, struct bytes packe
 static bool holds_transactions(enum level level, uint64_t field)
 {
 	return (field < NESTED_FIELDS && nested[level][field] != 0) ||
-	       (level == LEVEL_COMMAND && field == COMMAND_FIELD_SEALED);
+	       (level == LEVEL_COMMAND && field == NUMBER_OF(Command, sealed));
 }
 
 /* Appends an entry or a command with its transactions emptied. False: it is malformed. */

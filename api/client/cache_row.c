@@ -15,6 +15,7 @@
 #include "api/machinery/codec/wire_scan.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/node_unreachable.h"
+#include "proto/out/k8s_numbers.h"
 
 /* Views of the fields. */
 struct parts {
@@ -30,7 +31,7 @@ static int64_t time_seconds(struct bytes b)
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == 1)
+		if (f.number == NUMBER_OF(Time, seconds))
 			return (int64_t)f.varint;
 	return 0;
 }
@@ -43,11 +44,11 @@ static void read_condition(struct bytes b, struct parts *p)
 	struct bytes type = { 0 }, status = { 0 }, since = { 0 };
 
 	while (wire_next(&w, &f)) {
-		if (f.number == 1)
+		if (f.number == NUMBER_OF(PodCondition, type))
 			type = f.payload;
-		else if (f.number == 2)
+		else if (f.number == NUMBER_OF(PodCondition, status))
 			status = f.payload;
-		else if (f.number == 4)
+		else if (f.number == NUMBER_OF(PodCondition, lastTransitionTime))
 			since = f.payload;
 	}
 	if (bytes_eq_str(type, NODE_UNREACHABLE))
@@ -64,11 +65,11 @@ static void read_pod(struct bytes spec, struct bytes status, struct parts *p)
 	struct wire w = wire_open(status);
 	struct wire_field f;
 
-	p->node = wire_first_payload(spec, 10);
+	p->node = wire_first_payload(spec, NUMBER_OF(PodSpec, nodeName));
 	while (wire_next(&w, &f)) {
-		if (f.number == 1)
+		if (f.number == NUMBER_OF(PodStatus, phase))
 			p->phase = f.payload;
-		else if (f.number == 2)
+		else if (f.number == NUMBER_OF(PodStatus, conditions))
 			read_condition(f.payload, p);
 	}
 }
@@ -80,7 +81,7 @@ static void read_node(struct bytes status, struct parts *p)
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == 4 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF(NodeStatus, conditions) && f.type == WIRE_BYTES)
 			read_condition(f.payload, p);
 }
 
@@ -91,7 +92,7 @@ static void read_phase(struct bytes status, const char *ready, struct parts *p)
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == 1)
+		if (f.number == NUMBER_OF(PersistentVolumeStatus, phase))
 			p->ready = bytes_eq_str(f.payload, ready);
 }
 
@@ -104,17 +105,17 @@ static void read_envelope(const struct codec_envelope *e, struct parts *p)
 	while (wire_next(&w, &f))
 		if (f.number < ARRAY_SIZE(part) && f.type == WIRE_BYTES)
 			part[f.number] = f.payload;
-	err_free(metadata_read_message(part[1], &p->meta));
+	err_free(metadata_read_message(part[NUMBER_OF_METADATA], &p->meta));
 	if (!bytes_eq_str(e->api_version, "v1"))
 		return;
 	if (bytes_eq_str(e->kind, "Pod"))
-		read_pod(part[2], part[3], p);
+		read_pod(part[NUMBER_OF(Pod, spec)], part[NUMBER_OF(Pod, status)], p);
 	else if (bytes_eq_str(e->kind, "Node"))
-		read_node(part[3], p);
+		read_node(part[NUMBER_OF(Node, status)], p);
 	else if (bytes_eq_str(e->kind, "PersistentVolume"))
-		read_phase(part[3], "Available", p);
+		read_phase(part[NUMBER_OF(PersistentVolume, status)], "Available", p);
 	else if (bytes_eq_str(e->kind, "PersistentVolumeClaim"))
-		read_phase(part[3], "Bound", p);
+		read_phase(part[NUMBER_OF(PersistentVolumeClaim, status)], "Bound", p);
 }
 
 static enum pod_phase parse_phase(struct bytes text)
@@ -209,8 +210,8 @@ struct bytes cache_message(const struct cache_row *row)
 bool cache_has_label(const struct cache_row *row, const char *key, struct bytes *ret_value)
 {
 	struct bytes value;
-	bool found = metadata_find_label(wire_first_payload(cache_message(row), 1), BYTES_STR(key),
-					 &value);
+	bool found = metadata_find_label(wire_first_payload(cache_message(row), NUMBER_OF_METADATA),
+					 BYTES_STR(key), &value);
 
 	if (found && ret_value != NULL)
 		*ret_value = value;
@@ -228,22 +229,23 @@ struct bytes cache_label(const struct cache_row *row, const char *key)
 bool cache_same_labels_and_spec(const struct cache_row *a, const struct cache_row *b)
 {
 	struct bytes x = cache_message(a), y = cache_message(b);
-	struct wire wx = wire_open(wire_first_payload(x, 1)),
-		    wy = wire_open(wire_first_payload(y, 1));
+	struct wire wx = wire_open(wire_first_payload(x, NUMBER_OF_METADATA)),
+		    wy = wire_open(wire_first_payload(y, NUMBER_OF_METADATA));
 	struct wire_field fx, fy;
 	bool more_x, more_y;
 
 	if (x.len == 0 || y.len == 0 ||
-	    !bytes_eq(wire_first_payload(x, 2), wire_first_payload(y, 2)))
+	    !bytes_eq(wire_first_payload(x, NUMBER_OF(Pod, spec)),
+		      wire_first_payload(y, NUMBER_OF(Pod, spec))))
 		return false;
 	/* Maps are encoded in the order of their keys. */
 	do {
 		do
 			more_x = wire_next(&wx, &fx);
-		while (more_x && fx.number != 11);
+		while (more_x && fx.number != NUMBER_OF(ObjectMeta, labels));
 		do
 			more_y = wire_next(&wy, &fy);
-		while (more_y && fy.number != 11);
+		while (more_y && fy.number != NUMBER_OF(ObjectMeta, labels));
 		if (more_x != more_y || (more_x && !bytes_eq(fx.payload, fy.payload)))
 			return false;
 	} while (more_x);

@@ -13,6 +13,7 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/status.h"
 #include "api/machinery/cause/causes.h"
+#include "proto/out/k8s_numbers.h"
 
 static struct err corrupt = ERR_STATIC(ERR_CORRUPT, "malformed response of the API server");
 
@@ -135,15 +136,17 @@ struct err *rest_event_read(struct bytes frame, struct rest_event *ret)
 	while (wire_next(&w, &f)) {
 		if (f.type != WIRE_BYTES)
 			continue;
-		for (int i = 0; f.number == 1 && i < (int)ARRAY_SIZE(names); i++) {
+		for (int i = 0;
+		     f.number == NUMBER_OF(WatchEvent, type) && i < (int)ARRAY_SIZE(names); i++) {
 			if (bytes_eq_str(f.payload, names[i]))
 				type = i;
 		}
-		if (f.number != 2)
+		if (f.number != NUMBER_OF(WatchEvent, object))
 			continue;
 		raw = wire_open(f.payload); /* RawExtension */
 		while (wire_next(&raw, &inner)) {
-			if (inner.number == 1 && inner.type == WIRE_BYTES)
+			if (inner.number == NUMBER_OF(RawExtension, raw) &&
+			    inner.type == WIRE_BYTES)
 				object = inner.payload;
 		}
 		if (wire_bad(&raw))

@@ -3,8 +3,7 @@
  * step: reads ObjectMeta field by field, because this runs for every change of every object in the
  * caches of the controllers and for every object of a filtered list.
  *
- * ObjectMeta is field 1 of every kind. Field numbers are those of k8s.io/apimachinery
- * (meta/v1/generated.proto); fields are encoded in the order of their numbers.
+ * Fields are encoded in the order of their numbers, so a search can end early.
  */
 #include "api/machinery/metadata.h"
 
@@ -12,23 +11,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/timestamp.h"
-
-/* Fields of ObjectMeta. */
-enum {
-	NAME = 1,
-	NAMESPACE = 3,
-	UID = 5,
-	RESOURCE_VERSION = 6,
-	GENERATION = 7,
-	CREATION_TIMESTAMP = 8,
-	DELETION_TIMESTAMP = 9,
-	LABELS = 11,
-	ANNOTATIONS = 12,
-	OWNER_REFERENCES = 13,
-	FINALIZERS = 14,
-};
-/* Of an entry of a map, and of metav1.Time. */
-enum { ENTRY_KEY = 1, ENTRY_VALUE = 2, TIME_SECONDS = 1 };
+#include "proto/out/k8s_numbers.h"
 
 static struct err corrupt = ERR_STATIC(ERR_CORRUPT, "malformed object");
 
@@ -73,7 +56,7 @@ static int64_t read_seconds(struct bytes time)
 	struct wire_field f;
 
 	while (wire_next(&w, &f)) {
-		if (f.number == TIME_SECONDS && f.type == WIRE_VARINT)
+		if (f.number == NUMBER_OF(Time, seconds) && f.type == WIRE_VARINT)
 			return (int64_t)f.varint;
 	}
 	return 0;
@@ -88,22 +71,22 @@ static struct metadata_owner read_owner(struct bytes message)
 
 	while (wire_next(&w, &f)) {
 		switch (f.number) {
-		case 1:
+		case NUMBER_OF(OwnerReference, kind):
 			owner.kind = f.payload;
 			break;
-		case 3:
+		case NUMBER_OF(OwnerReference, name):
 			owner.name = f.payload;
 			break;
-		case 4:
+		case NUMBER_OF(OwnerReference, uid):
 			owner.uid = f.payload;
 			break;
-		case 5:
+		case NUMBER_OF(OwnerReference, apiVersion):
 			owner.api_version = f.payload;
 			break;
-		case 6:
+		case NUMBER_OF(OwnerReference, controller):
 			owner.controller = f.varint != 0;
 			break;
-		case 7:
+		case NUMBER_OF(OwnerReference, blockOwnerDeletion):
 			owner.block_deletion = f.varint != 0;
 			break;
 		default:
@@ -116,33 +99,33 @@ static struct metadata_owner read_owner(struct bytes message)
 static struct err *read_bytes_field(struct metadata *m, const struct wire_field *f)
 {
 	switch (f->number) {
-	case NAME:
+	case NUMBER_OF(ObjectMeta, name):
 		m->name = f->payload;
 		break;
-	case NAMESPACE:
+	case NUMBER_OF(ObjectMeta, namespace):
 		m->ns = f->payload;
 		break;
-	case UID:
+	case NUMBER_OF(ObjectMeta, uid):
 		m->uid = f->payload;
 		break;
-	case RESOURCE_VERSION:
+	case NUMBER_OF(ObjectMeta, resourceVersion):
 		return parse_revision(f->payload, &m->revision) ? NULL : &corrupt;
-	case CREATION_TIMESTAMP:
+	case NUMBER_OF(ObjectMeta, creationTimestamp):
 		m->created_s = read_seconds(f->payload);
 		break;
-	case DELETION_TIMESTAMP:
+	case NUMBER_OF(ObjectMeta, deletionTimestamp):
 		m->deleted_s = read_seconds(f->payload);
 		m->deleting = true;
 		break;
-	case ANNOTATIONS:
-		note_annotation(m, wire_payload(f->payload, ENTRY_KEY),
-				wire_payload(f->payload, ENTRY_VALUE));
+	case NUMBER_OF(ObjectMeta, annotations):
+		note_annotation(m, wire_payload(f->payload, NUMBER_OF_KEY),
+				wire_payload(f->payload, NUMBER_OF_VALUE));
 		break;
-	case OWNER_REFERENCES:
+	case NUMBER_OF(ObjectMeta, ownerReferences):
 		if (m->owner_count < METADATA_OWNERS_MAX)
 			m->owners[m->owner_count++] = read_owner(f->payload);
 		break;
-	case FINALIZERS:
+	case NUMBER_OF(ObjectMeta, finalizers):
 		note_finalizer(m, f->payload);
 		break;
 	default:
@@ -160,7 +143,7 @@ struct err *metadata_read_message(struct bytes meta, struct metadata *ret)
 	while (wire_next(&w, &f)) {
 		if (f.type == WIRE_BYTES)
 			TRY(read_bytes_field(ret, &f));
-		else if (f.number == GENERATION)
+		else if (f.number == NUMBER_OF(ObjectMeta, generation))
 			ret->generation = (int64_t)f.varint;
 	}
 	return wire_bad(&w) ? &corrupt : NULL;
@@ -179,7 +162,7 @@ static struct err *read_envelope(struct bytes object, struct metadata *ret)
 	}
 	w = wire_open(envelope.raw);
 	while (wire_next(&w, &f)) {
-		if (f.number == 1 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF_METADATA && f.type == WIRE_BYTES)
 			TRY(metadata_read_message(f.payload, ret));
 	}
 	return wire_bad(&w) ? &corrupt : NULL;
@@ -191,11 +174,11 @@ bool metadata_find_label(struct bytes meta, struct bytes key, struct bytes *ret_
 	struct wire_field f = { 0 };
 	struct bytes value;
 
-	while (wire_next(&w, &f) && f.number <= LABELS) {
-		if (f.number != LABELS || f.type != WIRE_BYTES ||
-		    !bytes_eq(wire_payload(f.payload, ENTRY_KEY), key))
+	while (wire_next(&w, &f) && f.number <= NUMBER_OF(ObjectMeta, labels)) {
+		if (f.number != NUMBER_OF(ObjectMeta, labels) || f.type != WIRE_BYTES ||
+		    !bytes_eq(wire_payload(f.payload, NUMBER_OF_KEY), key))
 			continue;
-		value = wire_payload(f.payload, ENTRY_VALUE);
+		value = wire_payload(f.payload, NUMBER_OF_VALUE);
 		*ret_value = value.data == NULL ? BYTES("", 0) : value;
 		return true;
 	}

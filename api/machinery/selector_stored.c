@@ -9,6 +9,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector_impl.h"
+#include "proto/out/k8s_numbers.h"
 
 /* The text of a field at a path of field_wire_path. */
 static struct bytes read_path(struct bytes message, struct bytes path)
@@ -60,7 +61,7 @@ static enum match judge_absence(struct bytes message, struct bytes numbers)
 
 static enum match match_message(const struct selector *sel, struct bytes message)
 {
-	struct bytes meta = wire_first_payload(message, 1);
+	struct bytes meta = wire_first_payload(message, NUMBER_OF_METADATA);
 	enum match result = MATCH_YES;
 	size_t scans = 0;
 
@@ -167,8 +168,9 @@ static struct bytes read_label(struct bytes stored, struct bytes key)
 
 	if (!codec_is_envelope(stored))
 		return BYTES(NULL, 0);
-	if (!metadata_find_label(wire_first_payload(codec_envelope_message(stored), 1), key,
-				 &value))
+	if (!metadata_find_label(
+		    wire_first_payload(codec_envelope_message(stored), NUMBER_OF_METADATA), key,
+		    &value))
 		return BYTES("", 0);
 	return value;
 }

@@ -24,6 +24,7 @@
 #include "api/server/settings/secret.h"
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
+#include "proto/out/k8s_numbers.h"
 
 static const struct {
 	struct admission_plugin plugin;
@@ -323,7 +324,7 @@ struct err *admission_lookup_metadata(struct admission *ad, struct value *ret, c
 	*ret = value_null();
 	if (kv == NULL)
 		return NULL;
-	meta = wire_payload(codec_envelope_message(store_kv_value(kv)), 1);
+	meta = wire_payload(codec_envelope_message(store_kv_value(kv)), NUMBER_OF_METADATA);
 	e = codec_protobuf_read(a, type_builtin(K8S_META_V1_OBJECT_META),
 				BYTES(arena_dup(a, meta.data, meta.len), meta.len), true, ret);
 	e = blame_stored(kv, e);

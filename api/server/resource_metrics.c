@@ -16,6 +16,7 @@
 #include "api/server/session/session_table.h"
 #include "api/server/usage/usage.h"
 #include "api/server/verbs/verbs.h"
+#include "proto/out/k8s_numbers.h"
 
 /* ---- values ---- */
 
@@ -47,10 +48,10 @@ static void copy_labels(struct arena *a, struct bytes metadata, struct value *me
 	while (wire_next(&w, &f)) {
 		struct bytes key, text;
 
-		if (f.number != 11 || f.type != WIRE_BYTES)
+		if (f.number != NUMBER_OF(ObjectMeta, labels) || f.type != WIRE_BYTES)
 			continue;
-		key = wire_payload(f.payload, 1);
-		text = wire_payload(f.payload, 2);
+		key = wire_payload(f.payload, NUMBER_OF_KEY);
+		text = wire_payload(f.payload, NUMBER_OF_VALUE);
 		value_set_key(a, value_need_object(a, meta, "labels"),
 			      BYTES(arena_dup(a, key.data, key.len), key.len),
 			      value_str(arena_text(a, text)));
@@ -68,7 +69,7 @@ static struct value new_metrics(struct api_request *r, struct bytes stored, cons
 	if (ns[0] != '\0')
 		value_set_str(r->a, meta, "namespace", ns);
 	value_set_str(r->a, meta, "creationTimestamp", api_now_text(r));
-	copy_labels(r->a, wire_payload(codec_envelope_message(stored), 1), meta);
+	copy_labels(r->a, wire_payload(codec_envelope_message(stored), NUMBER_OF_METADATA), meta);
 	value_set_str(r->a, &v, "timestamp", api_time_text(r, u->time_ms / 1000));
 	duration_format((int64_t)u->window_ms * 1000000, window);
 	value_set_str(r->a, &v, "window", arena_strdup(r->a, window));
@@ -136,7 +137,9 @@ static bool make_pod_metrics(struct api_request *r, const struct store_kv *kv, s
 	const struct usage_container *containers = NULL;
 	size_t count;
 
-	if (u != NULL && bytes_eq_str(wire_payload(wire_payload(pod, 3), 1), "Running"))
+	if (u != NULL && bytes_eq_str(wire_payload(wire_payload(pod, NUMBER_OF(Pod, status)),
+						   NUMBER_OF(PodStatus, phase)),
+				      "Running"))
 		containers = usage_find_pod(u, ns, name, &count);
 	if (containers != NULL) {
 		*ret = new_metrics(r, stored, ns, name, u);

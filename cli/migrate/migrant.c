@@ -13,10 +13,10 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "base/limits.h"
+#include "proto/out/k8s_numbers.h"
 
 #define ENCRYPTED_PREFIX "k8s:enc:"
 #define CBOR_PREFIX      "\xd9\xd9\xf7"
-#define MAP_ENTRY_VALUE  2
 
 /* ---- keys ---- */
 
@@ -194,7 +194,7 @@ static const char *find_unknown_field(struct arena *a, struct type t, struct byt
 		if (field->type == FIELD_MESSAGE && f.type == WIRE_BYTES)
 			found = find_unknown_field(
 				a, type_of_field(t, field),
-				field->shape == SHAPE_MAP ? wire_payload(f.payload, MAP_ENTRY_VALUE)
+				field->shape == SHAPE_MAP ? wire_payload(f.payload, NUMBER_OF_VALUE)
 							  : f.payload);
 	}
 	return found;

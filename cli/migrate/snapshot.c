@@ -11,6 +11,7 @@
 #include "api/machinery/codec/wire.h"
 #include "base/encoding.h"
 #include "base/limits.h"
+#include "proto/out/etcd_numbers.h"
 
 #define HASH_BYTES     32
 #define SECTOR_BYTES   512 /* Databases are multiples of it, so a remainder is the hash. */
@@ -19,7 +20,7 @@
 #define LEASE_ID       1
 #define LEASE_TTL_S    3600 /* kube-apiserver's default for Events. */
 
-enum { KV_KEY = 1, KV_CREATE_REVISION, KV_MOD_REVISION, KV_VERSION, KV_VALUE, KV_LEASE };
+/* Of leasepb.Lease, which only etcd's files have, and so no file of proto/etcd. */
 enum { LEASE_FIELD_ID = 1, LEASE_FIELD_TTL };
 
 static struct err *hash_file(int fd, uint64_t size, uint8_t ret[HASH_BYTES])
@@ -98,9 +99,9 @@ static struct err *read_revision(void *data, const struct bolt_item *item)
 	TRY(buf_read_at(&message, s->fd, item->value_at, item->value_len));
 	value = BYTES(message.data, 0);
 	for (w = wire_open(buf_bytes(&message)); wire_next(&w, &f);) {
-		if (f.type == WIRE_BYTES && f.number == KV_KEY)
+		if (f.type == WIRE_BYTES && f.number == NUMBER_OF(KeyValue, key))
 			key = f.payload;
-		else if (f.type == WIRE_BYTES && f.number == KV_VALUE)
+		else if (f.type == WIRE_BYTES && f.number == NUMBER_OF(KeyValue, value))
 			value = f.payload;
 	}
 	if (wire_bad(&w) || key.len == 0)
@@ -160,13 +161,13 @@ struct err *snapshot_put(struct snapshot_writer *w, const struct database_row *r
 		return err_new(ERR_CORRUPT, "the revisions of the store are out of order");
 	w->sub_revision = row->revision == w->revision ? w->sub_revision + 1 : 0;
 	w->revision = row->revision;
-	add_payload(&message, KV_KEY, row->key);
-	add_number(&message, KV_CREATE_REVISION, row->create_revision);
-	add_number(&message, KV_MOD_REVISION, row->revision);
-	add_number(&message, KV_VERSION, row->version);
-	add_payload(&message, KV_VALUE, row->value);
+	add_payload(&message, NUMBER_OF(KeyValue, key), row->key);
+	add_number(&message, NUMBER_OF(KeyValue, create_revision), row->create_revision);
+	add_number(&message, NUMBER_OF(KeyValue, mod_revision), row->revision);
+	add_number(&message, NUMBER_OF(KeyValue, version), row->version);
+	add_payload(&message, NUMBER_OF(KeyValue, value), row->value);
 	if (row->lease != 0)
-		add_number(&message, KV_LEASE, LEASE_ID);
+		add_number(&message, NUMBER_OF(KeyValue, lease), LEASE_ID);
 	return bolt_put(&w->bolt, encode_revision(w->revision, w->sub_revision, key),
 			buf_bytes(&message));
 }

@@ -18,6 +18,7 @@
 #include "ctrl/core/aggregated.h"
 #include "ctrl/pods.h"
 #include "ctrl/scales.h"
+#include "proto/out/k8s_numbers.h"
 
 #define DELETION_TIMEOUT_S 120 /* DeletionTimeout */
 
@@ -462,13 +463,14 @@ static bool same_to_budgets(const struct cache_row *old, const struct cache_row 
  */
 static struct bytes read_label(struct bytes budget, struct bytes unused)
 {
-	struct bytes spec = wire_payload(codec_envelope_message(budget), 2);
-	struct wire w = wire_open(wire_payload(spec, 2));
+	struct bytes spec =
+		wire_payload(codec_envelope_message(budget), NUMBER_OF(PodDisruptionBudget, spec));
+	struct wire w = wire_open(wire_payload(spec, NUMBER_OF(PodDisruptionBudgetSpec, selector)));
 	struct wire_field f;
 
 	(void)unused;
 	while (wire_next(&w, &f))
-		if (f.number == 1 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF(LabelSelector, matchLabels) && f.type == WIRE_BYTES)
 			return f.payload;
 	return POD_ANY_LABEL;
 }

@@ -13,31 +13,23 @@
 #include "api/machinery/codec/wire.h"
 #include "base/array.h"
 #include "ctrl/conditions.h"
+#include "proto/out/k8s_numbers.h"
 
 #define FIRST_MS     1000
 #define REFUSED_KEPT 3
 
-/* Numbers of fields. An owner may have thousands of failed Pods, so they are not decoded. */
-enum {
-	FIELD_STATUS = 3,
-	FIELD_REASON = 4,
-	FIELD_POD_IP = 6,
-	FIELD_CONTAINER_STATUSES = 8,
-	FIELD_INIT_CONTAINER_STATUSES = 10,
-	FIELD_CONTAINER_ID = 8,
-};
-
+/* An owner may have thousands of failed Pods, so they are not decoded. */
 static bool had_container(struct bytes status)
 {
 	struct wire w = wire_open(status);
 	struct wire_field f;
 
 	while (wire_next(&w, &f)) {
-		bool is_container = f.number == FIELD_CONTAINER_STATUSES ||
-				    f.number == FIELD_INIT_CONTAINER_STATUSES;
+		bool is_container = f.number == NUMBER_OF(PodStatus, containerStatuses) ||
+				    f.number == NUMBER_OF(PodStatus, initContainerStatuses);
 
 		if (is_container && f.type == WIRE_BYTES &&
-		    wire_payload(f.payload, FIELD_CONTAINER_ID).len > 0)
+		    wire_payload(f.payload, NUMBER_OF(ContainerStatus, containerID)).len > 0)
 			return true;
 	}
 	return false;
@@ -49,9 +41,9 @@ bool pod_was_refused(const struct cache_row *pod)
 
 	if (pod->phase != POD_FAILED || pod->node[0] == '\0')
 		return false;
-	status = wire_payload(cache_message(pod), FIELD_STATUS);
-	return wire_payload(status, FIELD_REASON).len > 0 &&
-	       wire_payload(status, FIELD_POD_IP).len == 0 && !had_container(status);
+	status = wire_payload(cache_message(pod), NUMBER_OF(Pod, status));
+	return wire_payload(status, NUMBER_OF(PodStatus, reason)).len > 0 &&
+	       wire_payload(status, NUMBER_OF(PodStatus, podIP)).len == 0 && !had_container(status);
 }
 
 /* Such a node refuses no further Pod. One that is only not ready may do so, as in a shutdown. */

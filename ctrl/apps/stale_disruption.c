@@ -11,6 +11,7 @@
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
+#include "proto/out/k8s_numbers.h"
 
 #define TARGET  "DisruptionTarget"
 #define STALE_S 120 /* stalePodDisruptionTimeout */
@@ -48,12 +49,14 @@ static struct err *stale_disruption_reconcile(struct reconcile *rc)
 /* Pod.status is 3, PodStatus.conditions 2, PodCondition.type 1 and status 2. */
 static bool is_target(const struct cache_row *pod)
 {
-	struct wire w = wire_open(wire_payload(cache_message(pod), 3));
+	struct wire w = wire_open(wire_payload(cache_message(pod), NUMBER_OF(Pod, status)));
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == 2 && bytes_eq_str(wire_payload(f.payload, 1), TARGET))
-			return bytes_eq_str(wire_payload(f.payload, 2), "True");
+		if (f.number == NUMBER_OF(PodStatus, conditions) &&
+		    bytes_eq_str(wire_payload(f.payload, NUMBER_OF(PodCondition, type)), TARGET))
+			return bytes_eq_str(
+				wire_payload(f.payload, NUMBER_OF(PodCondition, status)), "True");
 	return false;
 }
 

@@ -15,6 +15,7 @@
 #include "base/map.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
+#include "proto/out/k8s_numbers.h"
 
 #define MANAGER              "clusterrole-aggregation-controller"
 #define VALUE_OVERHEAD_BYTES 8
@@ -175,7 +176,7 @@ static struct err *cluster_role_reconcile(struct reconcile *rc)
 /* ClusterRole.aggregationRule is field 3. */
 static bool has_aggregation_rule(const struct cache_row *role)
 {
-	return wire_payload(cache_message(role), 3).len > 0;
+	return wire_payload(cache_message(role), NUMBER_OF(ClusterRole, aggregationRule)).len > 0;
 }
 
 /* Any role may be selected by any aggregating role. Those are few, so all of them are checked. */

@@ -8,6 +8,7 @@
 
 #include "api/machinery/codec/wire.h"
 #include "ctrl/core/owner_refs.h"
+#include "proto/out/k8s_numbers.h"
 
 struct selectors {
 	struct map by_name; /* struct entry by "NS/NAME". */
@@ -136,7 +137,7 @@ struct value autoscaling_selectors_find(struct reconcile *rc, const struct selec
 		     cache_selected(reconcile_kind(rc, KIND_POD), rc->ns, pods, &at);
 	     p != NULL; p = cache_next(&at), arena_reset(&scratch)) {
 		/* Pod.metadata is field 1, its labels 11, with key 1 and value 2. */
-		struct wire w = wire_open(wire_payload(cache_message(p), 1));
+		struct wire w = wire_open(wire_payload(cache_message(p), NUMBER_OF_METADATA));
 		struct wire_field f;
 
 		if (!owner_refs_match(pods, p, &scratch))
@@ -144,10 +145,11 @@ struct value autoscaling_selectors_find(struct reconcile *rc, const struct selec
 		add_selecting(rc, write_label(&key, rc->ns, BYTES_STR(""), BYTES_STR("")), p,
 			      &scratch, &names);
 		while (wire_next(&w, &f)) {
-			if (f.number == 11 && f.type == WIRE_BYTES)
+			if (f.number == NUMBER_OF(ObjectMeta, labels) && f.type == WIRE_BYTES)
 				add_selecting(rc,
-					      write_label(&key, rc->ns, wire_payload(f.payload, 1),
-							  wire_payload(f.payload, 2)),
+					      write_label(&key, rc->ns,
+							  wire_payload(f.payload, NUMBER_OF_KEY),
+							  wire_payload(f.payload, NUMBER_OF_VALUE)),
 					      p, &scratch, &names);
 		}
 	}

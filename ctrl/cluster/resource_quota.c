@@ -24,6 +24,7 @@
 #include "ctrl/core/deletable.h"
 #include "ctrl/core/quota_rules.h"
 #include "ctrl/pods.h"
+#include "proto/out/k8s_numbers.h"
 
 #define IDLE_MS      1000            /* Minimum interval between two calculations of a quota, */
 #define REST_ITEM_MS 1               /* plus this for each object. */
@@ -245,7 +246,7 @@ static struct err *add_objects(struct counting *c, void *count, const struct res
 	while (wire_next(&w, &f)) {
 		struct value object;
 
-		if (f.number != 2)
+		if (f.number != NUMBER_OF_ITEMS)
 			continue;
 		TRY(codec_protobuf_read(&scratch, t, f.payload, true, &object));
 		if (strcmp(r->group, DEVICE_GROUP) == 0)
@@ -427,14 +428,17 @@ static void enqueue_quota(struct enqueue *e, const struct cache_row *old,
  * is 10 and resources 11. */
 static void write_status_resources(const struct cache_row *pod, struct buf *out)
 {
-	struct wire status = wire_open(wire_payload(cache_message(pod), 3));
+	struct wire status = wire_open(wire_payload(cache_message(pod), NUMBER_OF(Pod, status)));
 	struct wire_field state, f;
 
 	while (wire_next(&status, &state)) {
 		struct wire w = wire_open(state.payload);
 
-		while ((state.number == 8 || state.number == 10) && wire_next(&w, &f)) {
-			if (f.number == 10 || f.number == 11)
+		while ((state.number == NUMBER_OF(PodStatus, containerStatuses) ||
+			state.number == NUMBER_OF(PodStatus, initContainerStatuses)) &&
+		       wire_next(&w, &f)) {
+			if (f.number == NUMBER_OF(ContainerStatus, allocatedResources) ||
+			    f.number == NUMBER_OF(ContainerStatus, resources))
 				buf_add(out, f.payload.data, f.payload.len);
 		}
 	}

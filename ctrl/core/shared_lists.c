@@ -12,6 +12,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/wire.h"
+#include "proto/out/k8s_numbers.h"
 
 #define KEPT_MS 5000 /* A third of the autoscalers' period; agents measure every 10 s. */
 
@@ -63,11 +64,14 @@ static void split_list(struct shared_list *l, struct bytes body)
 	for (const uint8_t *begin = w.p; wire_next(&w, &f); begin = w.p) {
 		struct bytes *field;
 
-		if (f.number != 2 || f.type != WIRE_BYTES)
+		if (f.number != NUMBER_OF_ITEMS || f.type != WIRE_BYTES)
 			continue;
 		field = arena_alloc(&l->arena, sizeof(*field));
 		*field = BYTES(begin, (size_t)(w.p - begin));
-		map_set(&l->objects, wire_payload(wire_payload(f.payload, 1), 1), field);
+		map_set(&l->objects,
+			wire_payload(wire_payload(f.payload, NUMBER_OF_METADATA),
+				     NUMBER_OF(ObjectMeta, name)),
+			field);
 	}
 }
 

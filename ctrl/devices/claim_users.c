@@ -3,11 +3,14 @@
 #include "ctrl/devices/claim_users.h"
 
 #include "api/machinery/codec/wire.h"
+#include "proto/out/k8s_numbers.h"
 
 /* v1.Pod: spec 2; PodSpec: resourceClaims 39. */
 bool claim_user_has_entries(const struct cache_row *pod)
 {
-	return wire_payload(wire_payload(cache_message(pod), 2), 39).len > 0;
+	return wire_payload(wire_payload(cache_message(pod), NUMBER_OF(Pod, spec)),
+			    NUMBER_OF(PodSpec, resourceClaims))
+		       .len > 0;
 }
 
 bool claim_user_is_done(const struct cache_row *pod)

@@ -12,12 +12,16 @@
 #include "ctrl/controllers.h"
 #include "ctrl/devices/claim_users.h"
 #include "ctrl/devices/device_taints.h"
+#include "proto/out/k8s_numbers.h"
 
 /* ResourceSlice: spec 2; ResourceSliceSpec: pool 2; ResourcePool: name 1. */
 static struct bytes read_pool_name(struct bytes stored, struct bytes unused)
 {
 	(void)unused;
-	return wire_payload(wire_payload(wire_payload(codec_envelope_message(stored), 2), 2), 1);
+	return wire_payload(wire_payload(wire_payload(codec_envelope_message(stored),
+						      NUMBER_OF(ResourceSlice, spec)),
+					 NUMBER_OF(ResourceSliceSpec, pool)),
+			    NUMBER_OF(ResourcePool, name));
 }
 
 /* Spares decoding the many objects that cannot matter. */

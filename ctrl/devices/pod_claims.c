@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "ctrl/controllers.h"
 #include "ctrl/devices/claim_users.h"
+#include "proto/out/k8s_numbers.h"
 
 #define FAILED        "FailedResourceClaimCreation"
 #define NAME_BASE_MAX 57
@@ -222,7 +223,11 @@ static void enqueue_naming(struct enqueue *e, const struct cache_row *named, boo
 /* ResourceClaim: status 3; ResourceClaimStatus: allocation 1. */
 static bool is_allocated(const struct cache_row *claim)
 {
-	return claim != NULL && wire_payload(wire_payload(cache_message(claim), 3), 1).len > 0;
+	return claim != NULL &&
+	       wire_payload(wire_payload(cache_message(claim),
+					 NUMBER_OF(resource_v1_ResourceClaim, status)),
+			    NUMBER_OF(ResourceClaimStatus, allocation))
+			       .len > 0;
 }
 
 static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,

@@ -16,6 +16,7 @@
 #include "base/map.h"
 #include "ctrl/conditions.h"
 #include "ctrl/endpoints/endpoint_slice.h"
+#include "proto/out/k8s_numbers.h"
 
 #define ZONE       "topology.kubernetes.io/zone"
 #define MODE       "service.kubernetes.io/topology-mode"
@@ -54,17 +55,19 @@ struct spread {
 /* v1.Node: status 3; NodeStatus: allocatable 2, a map of quantities, whose text is field 1. */
 static int64_t read_cpu(const struct cache_row *node)
 {
-	struct wire w = wire_open(wire_payload(cache_message(node), 3));
+	struct wire w = wire_open(wire_payload(cache_message(node), NUMBER_OF(Node, status)));
 	struct quantity q;
 	struct wire_field f;
 
 	while (wire_next(&w, &f)) {
 		struct err *e;
 
-		if (f.number != 2 || f.type != WIRE_BYTES ||
-		    !bytes_eq_str(wire_payload(f.payload, 1), "cpu"))
+		if (f.number != NUMBER_OF(NodeStatus, allocatable) || f.type != WIRE_BYTES ||
+		    !bytes_eq_str(wire_payload(f.payload, NUMBER_OF_KEY), "cpu"))
 			continue;
-		e = quantity_parse(wire_payload(wire_payload(f.payload, 2), 1), &q);
+		e = quantity_parse(wire_payload(wire_payload(f.payload, NUMBER_OF_VALUE),
+						NUMBER_OF(Quantity, string)),
+				   &q);
 		err_free(e);
 		return e == NULL ? min(quantity_milli(&q), CPU_MILLI_MAX) : 0;
 	}

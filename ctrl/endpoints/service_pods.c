@@ -12,6 +12,7 @@
 #include "api/machinery/metadata.h"
 #include "base/limits.h"
 #include "ctrl/pods.h"
+#include "proto/out/k8s_numbers.h"
 
 #define LABEL_SCANS_MAX 32
 
@@ -27,17 +28,17 @@ static bool selects_by_tree(const struct cache_row *service, const struct cache_
 bool service_selects(const struct cache_row *service, const struct cache_row *pod)
 {
 	/* Service.spec is 2, ServiceSpec.selector 2. */
-	struct wire w = wire_open(wire_payload(cache_message(service), 2));
-	struct bytes meta = wire_payload(cache_message(pod), 1);
+	struct wire w = wire_open(wire_payload(cache_message(service), NUMBER_OF(Service, spec)));
+	struct bytes meta = wire_payload(cache_message(pod), NUMBER_OF_METADATA);
 	struct bytes value;
 	struct wire_field f;
 	size_t scans = 0;
 
 	while (wire_next(&w, &f)) {
-		if (f.number != 2 || f.type != WIRE_BYTES)
+		if (f.number != NUMBER_OF(ServiceSpec, selector) || f.type != WIRE_BYTES)
 			continue;
-		if (!metadata_find_label(meta, wire_payload(f.payload, 1), &value) ||
-		    !bytes_eq(value, wire_payload(f.payload, 2)))
+		if (!metadata_find_label(meta, wire_payload(f.payload, NUMBER_OF_KEY), &value) ||
+		    !bytes_eq(value, wire_payload(f.payload, NUMBER_OF_VALUE)))
 			return false;
 		if (++scans == LABEL_SCANS_MAX)
 			return selects_by_tree(service, pod);
@@ -48,15 +49,15 @@ bool service_selects(const struct cache_row *service, const struct cache_row *po
 const struct cache_row *service_pods_first(const struct cache_kind *pods,
 					   const struct cache_row *service, struct cache_cursor *at)
 {
-	struct wire w = wire_open(wire_payload(cache_message(service), 2));
+	struct wire w = wire_open(wire_payload(cache_message(service), NUMBER_OF(Service, spec)));
 	struct selector_key keys[CACHE_KEYS_MAX];
 	struct wire_field f;
 	size_t n = 0;
 
 	while (n < CACHE_KEYS_MAX && wire_next(&w, &f))
-		if (f.number == 2 && f.type == WIRE_BYTES)
-			keys[n++] = selector_label_key(wire_payload(f.payload, 1),
-						       wire_payload(f.payload, 2));
+		if (f.number == NUMBER_OF(ServiceSpec, selector) && f.type == WIRE_BYTES)
+			keys[n++] = selector_label_key(wire_payload(f.payload, NUMBER_OF_KEY),
+						       wire_payload(f.payload, NUMBER_OF_VALUE));
 	return n == 0 ? NULL : cache_with_values(pods, service->ns, keys, n, at);
 }
 
@@ -66,26 +67,29 @@ const struct cache_row *service_pods_first(const struct cache_kind *pods,
  */
 static bool same_endpoint(const struct cache_row *old, const struct cache_row *row)
 {
-	struct bytes was = wire_payload(cache_message(old), 3);
-	struct bytes is = wire_payload(cache_message(row), 3);
+	struct bytes was = wire_payload(cache_message(old), NUMBER_OF(Pod, status));
+	struct bytes is = wire_payload(cache_message(row), NUMBER_OF(Pod, status));
 
 	/* PodStatus.podIP is 6, podIPs 12. */
 	return strcmp(old->uid, row->uid) == 0 && old->ready == row->ready &&
 	       old->deleting == row->deleting && pod_is_ended(old) == pod_is_ended(row) &&
-	       bytes_eq(wire_payload(was, 6), wire_payload(is, 6)) &&
-	       bytes_eq(wire_payload(was, 12), wire_payload(is, 12)) &&
+	       bytes_eq(wire_payload(was, NUMBER_OF(PodStatus, podIP)),
+			wire_payload(is, NUMBER_OF(PodStatus, podIP))) &&
+	       bytes_eq(wire_payload(was, NUMBER_OF(PodStatus, podIPs)),
+			wire_payload(is, NUMBER_OF(PodStatus, podIPs))) &&
 	       cache_same_labels_and_spec(old, row);
 }
 
 /* For pod_enqueue_selecting: the first label of the selector. */
 static struct bytes read_label(struct bytes service, struct bytes unused)
 {
-	struct wire w = wire_open(wire_payload(codec_envelope_message(service), 2));
+	struct wire w =
+		wire_open(wire_payload(codec_envelope_message(service), NUMBER_OF(Service, spec)));
 	struct wire_field f;
 
 	(void)unused;
 	while (wire_next(&w, &f))
-		if (f.number == 2 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF(ServiceSpec, selector) && f.type == WIRE_BYTES)
 			return f.payload;
 	return BYTES("", 0);
 }

@@ -21,6 +21,7 @@
 #include "ctrl/load_balancer/load_balancer_pools.h"
 #include "ctrl/load_balancer/node_addresses.h"
 #include "ctrl/load_balancer/port_claims.h"
+#include "proto/out/k8s_numbers.h"
 
 #define WRITES_A_RUN      64
 #define SERVICE_WORK(row) ROW_WORK(load_balancer_controller.name, row)
@@ -345,7 +346,7 @@ static int64_t read_port_number(struct bytes status)
 	struct wire_field f = { 0 };
 
 	while (wire_next(&fields, &f))
-		if (f.number == 1)
+		if (f.number == NUMBER_OF(PortStatus, port))
 			return (int64_t)f.varint;
 	return 0;
 }
@@ -357,10 +358,13 @@ static void reserve_ports(struct assignment *w, struct bytes ingress)
 	struct wire_field f;
 
 	while (wire_next(&fields, &f))
-		if (f.number == 4)
-			port_claims_reserve(&w->ports,
-					    bytes_eq_str(wire_payload(f.payload, 2), "UDP"),
-					    read_port_number(f.payload));
+		if (f.number == NUMBER_OF(LoadBalancerIngress, ports))
+			port_claims_reserve(
+				&w->ports,
+				bytes_eq_str(
+					wire_payload(f.payload, NUMBER_OF(PortStatus, protocol)),
+					"UDP"),
+				read_port_number(f.payload));
 }
 
 /* ---- addresses ---- */
@@ -404,12 +408,16 @@ static void keep_addresses(struct assignment *w, struct load_balancer *l)
 /* Service.status is field 3; loadBalancer, ingress and ip are each field 1. */
 static void reserve_skipped(struct assignment *w, const struct cache_row *service)
 {
-	struct wire ingress = wire_open(wire_payload(wire_payload(cache_message(service), 3), 1));
+	struct wire ingress = wire_open(
+		wire_payload(wire_payload(cache_message(service), NUMBER_OF(Service, status)),
+			     NUMBER_OF(ServiceStatus, loadBalancer)));
 	struct wire_field f;
 	struct ip ip;
 
 	while (wire_next(&ingress, &f)) {
-		if (f.number != 1 || !ip_parse_sloppy(wire_payload(f.payload, 1), &ip))
+		if (f.number != NUMBER_OF(LoadBalancerStatus, ingress) ||
+		    !ip_parse_sloppy(wire_payload(f.payload, NUMBER_OF(LoadBalancerIngress, ip)),
+				     &ip))
 			continue;
 		pools_reserve(w->pools, &ip, "it is used by a Service that is set aside");
 		reserve_ports(w, f.payload);

@@ -11,6 +11,7 @@
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/array.h"
+#include "proto/out/k8s_numbers.h"
 
 /* Without SSH, DHCP, DHCPv6, node ports, and the ports that Linux chooses for clients. */
 static const struct port_range default_ports[] = {
@@ -129,7 +130,9 @@ static void read_sharing(struct arena *a, struct balancer *b)
 /* Service.spec is field 2, ServiceSpec.type 4. */
 bool balancer_has_type(struct bytes service)
 {
-	return bytes_eq_str(wire_payload(wire_payload(service, 2), 4), "LoadBalancer");
+	return bytes_eq_str(wire_payload(wire_payload(service, NUMBER_OF(Service, spec)),
+					 NUMBER_OF(ServiceSpec, type)),
+			    "LoadBalancer");
 }
 
 bool balancer_read(struct arena *a, const struct value *service, struct balancer *ret,

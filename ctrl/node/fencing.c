@@ -21,6 +21,7 @@
 #include "ctrl/controllers.h"
 #include "ctrl/node/fencing_decide.h"
 #include "ctrl/pods.h"
+#include "proto/out/k8s_numbers.h"
 
 #define HEARTBEAT_NAMESPACE "kube-node-lease"
 #define DELETION_REASON     "DeletionByFencing"
@@ -42,7 +43,7 @@ static bool mentions(struct bytes encoded, const char *text)
 /* v1.Pod and v1.Node: metadata 1, spec 2. */
 static bool may_ask_for_fencing(const struct cache_row *pod)
 {
-	return mentions(wire_payload(cache_message(pod), 1), FENCING_ANNOTATION);
+	return mentions(wire_payload(cache_message(pod), NUMBER_OF_METADATA), FENCING_ANNOTATION);
 }
 
 static const struct cache_row *find_lease(const struct cache_kind *leases, const char *node)
@@ -403,7 +404,7 @@ static void enqueue_of_node(struct enqueue *e, const struct cache_row *old,
 	const struct cache_row *node = row != NULL ? row : old;
 	struct cache_cursor at;
 
-	if (mentions(wire_payload(cache_message(node), 2), FENCING_TAINT))
+	if (mentions(wire_payload(cache_message(node), NUMBER_OF(Node, spec)), FENCING_TAINT))
 		enqueue_key(e, "", node->name);
 	if (node->ready)
 		return;

@@ -13,6 +13,7 @@
 #include "base/ip.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
+#include "proto/out/k8s_numbers.h"
 
 #define NODES_A_RUN  512
 #define EVENTS_A_RUN 16 /* An exhausted range must not keep the masters busy with Events. */
@@ -29,7 +30,8 @@ struct pool {
 /* Node.spec is field 2, NodeSpec.podCIDR 1. */
 static struct bytes pod_cidr(const struct cache_row *node)
 {
-	return wire_payload(wire_payload(cache_message(node), 2), 1);
+	return wire_payload(wire_payload(cache_message(node), NUMBER_OF(Node, spec)),
+			    NUMBER_OF(NodeSpec, podCIDR));
 }
 
 /* Marks every range that overlaps with a node's: it may have been given for another prefix length. */
@@ -56,11 +58,12 @@ static void mark_used(struct arena *a, struct pool *p, struct bytes cidr)
 /* NodeSpec.podCIDRs is 7; its first value is podCIDR. */
 static void mark_node(struct arena *a, struct pool *pools, const struct cache_row *node)
 {
-	struct wire w = wire_open(wire_payload(cache_message(node), 2));
+	struct wire w = wire_open(wire_payload(cache_message(node), NUMBER_OF(Node, spec)));
 	struct wire_field f;
 
 	while (wire_next(&w, &f)) {
-		if (f.type != WIRE_BYTES || (f.number != 1 && f.number != 7))
+		if (f.type != WIRE_BYTES || (f.number != NUMBER_OF(NodeSpec, podCIDR) &&
+					     f.number != NUMBER_OF(NodeSpec, podCIDRs)))
 			continue;
 		for (size_t i = 0; i < cluster_network.pods.count; i++)
 			mark_used(a, &pools[i], f.payload);

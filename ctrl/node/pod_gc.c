@@ -18,6 +18,7 @@
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
+#include "proto/out/k8s_numbers.h"
 
 #define ENDED_KEY      "/ended"
 #define ENDED_MAX      12500       /* --terminated-pod-gc-threshold */
@@ -198,7 +199,9 @@ struct ended_pod {
 static bool is_evicted(const struct cache_row *pod)
 {
 	return pod->phase == POD_FAILED &&
-	       bytes_eq_str(wire_payload(wire_payload(cache_message(pod), 3), 4), "Evicted");
+	       bytes_eq_str(wire_payload(wire_payload(cache_message(pod), NUMBER_OF(Pod, status)),
+					 NUMBER_OF(PodStatus, reason)),
+			    "Evicted");
 }
 
 static int compare_ended(const void *a, const void *b)

@@ -5,16 +5,21 @@
 
 #include "api/machinery/codec/wire.h"
 #include "ctrl/core/controller.h"
+#include "proto/out/k8s_numbers.h"
 
 /* VolumeAttachment: spec 2; its source 2 (persistentVolumeName 1) and nodeName 3. */
 static inline struct bytes attachment_volume(const struct cache_row *row)
 {
-	return wire_payload(wire_payload(wire_payload(cache_message(row), 2), 2), 1);
+	return wire_payload(
+		wire_payload(wire_payload(cache_message(row), NUMBER_OF(VolumeAttachment, spec)),
+			     NUMBER_OF(VolumeAttachmentSpec, source)),
+		NUMBER_OF(VolumeAttachmentSource, persistentVolumeName));
 }
 
 static inline struct bytes attachment_node(const struct cache_row *row)
 {
-	return wire_payload(wire_payload(cache_message(row), 2), 3);
+	return wire_payload(wire_payload(cache_message(row), NUMBER_OF(VolumeAttachment, spec)),
+			    NUMBER_OF(VolumeAttachmentSpec, nodeName));
 }
 
 #endif

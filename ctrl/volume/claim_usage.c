@@ -9,6 +9,7 @@
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
 #include "ctrl/volume/volumes.h"
+#include "proto/out/k8s_numbers.h"
 
 #define KIND       KIND_PERSISTENT_VOLUME_CLAIM
 #define WRITES_MAX 100 /* Of one run; their events cause the next. */
@@ -25,9 +26,15 @@ static bool is_recorded(struct bytes status, bool unused)
 	struct wire_field f;
 
 	while (wire_next(&w, &f)) {
-		if (f.number == 4 && f.type == WIRE_BYTES &&
-		    bytes_eq_str(wire_payload(f.payload, 1), "Unused"))
-			return bytes_eq_str(wire_payload(f.payload, 2), unused ? "True" : "False");
+		if (f.number == NUMBER_OF(PersistentVolumeClaimStatus, conditions) &&
+		    f.type == WIRE_BYTES &&
+		    bytes_eq_str(wire_payload(f.payload,
+					      NUMBER_OF(PersistentVolumeClaimCondition, type)),
+				 "Unused"))
+			return bytes_eq_str(
+				wire_payload(f.payload,
+					     NUMBER_OF(PersistentVolumeClaimCondition, status)),
+				unused ? "True" : "False");
 	}
 	return false;
 }
@@ -35,7 +42,8 @@ static bool is_recorded(struct bytes status, bool unused)
 /* PersistentVolumeClaim: status 3; its phase 1. */
 static void update_claim(struct reconcile *rc, const struct cache_row *row, bool unused)
 {
-	const struct bytes status = wire_payload(cache_message(row), 3);
+	const struct bytes status =
+		wire_payload(cache_message(row), NUMBER_OF(PersistentVolumeClaim, status));
 	const int64_t wait_ms = (row->created_s + BINDING_WAIT_S) * 1000 - rc->now_ms;
 	const struct condition c = {
 		.type = "Unused",
@@ -50,7 +58,9 @@ static void update_claim(struct reconcile *rc, const struct cache_row *row, bool
 
 	if (row->deleting || is_recorded(status, unused))
 		return;
-	if (wait_ms > 0 && !bytes_eq_str(wire_payload(status, 1), "Bound")) {
+	if (wait_ms > 0 &&
+	    !bytes_eq_str(wire_payload(status, NUMBER_OF(PersistentVolumeClaimStatus, phase)),
+			  "Bound")) {
 		plan_again(rc->plan, (uint64_t)wait_ms);
 		return;
 	}

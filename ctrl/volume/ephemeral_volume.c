@@ -7,6 +7,7 @@
 #include "api/machinery/codec/wire.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
+#include "proto/out/k8s_numbers.h"
 
 static void create_claim(struct reconcile *rc, const struct cache_row *pod, const char *name,
 			 const struct value *claim_template)
@@ -81,12 +82,14 @@ static struct err *ephemeral_volume_reconcile(struct reconcile *rc)
  */
 static bool has_ephemeral(const struct cache_row *pod)
 {
-	struct wire w = wire_open(wire_payload(cache_message(pod), 2));
+	struct wire w = wire_open(wire_payload(cache_message(pod), NUMBER_OF(Pod, spec)));
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == 1 && f.type == WIRE_BYTES &&
-		    wire_payload(wire_payload(f.payload, 2), 29).len > 0)
+		if (f.number == NUMBER_OF(PodSpec, volumes) && f.type == WIRE_BYTES &&
+		    wire_payload(wire_payload(f.payload, NUMBER_OF(Volume, volumeSource)),
+				 NUMBER_OF(VolumeSource, ephemeral))
+				    .len > 0)
 			return true;
 	return false;
 }

@@ -4,6 +4,7 @@
 #include "api/machinery/csi_attachment.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/attachments.h"
+#include "proto/out/k8s_numbers.h"
 
 static void add_name(struct arena *a, struct value *list, const char *name)
 {
@@ -96,9 +97,12 @@ static void enqueue_node_of(struct enqueue *e, const struct cache_row *old,
 static void enqueue_with_volumes(struct enqueue *e, const struct cache_row *old,
 				 const struct cache_row *row)
 {
-	struct bytes status = row != NULL ? wire_payload(cache_message(row), 3) : BYTES_STR("");
+	struct bytes status = row != NULL
+				      ? wire_payload(cache_message(row), NUMBER_OF(Node, status))
+				      : BYTES_STR("");
 
-	if (wire_payload(status, 9).len > 0 || wire_payload(status, 10).len > 0)
+	if (wire_payload(status, NUMBER_OF(NodeStatus, volumesInUse)).len > 0 ||
+	    wire_payload(status, NUMBER_OF(NodeStatus, volumesAttached)).len > 0)
 		enqueue_self(e, old, row);
 }
 

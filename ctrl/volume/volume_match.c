@@ -9,6 +9,7 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "ctrl/volume/volumes.h"
+#include "proto/out/k8s_numbers.h"
 
 #define BETA_CLASS "volume.beta.kubernetes.io/storage-class"
 
@@ -133,15 +134,20 @@ static bool is_better(const struct candidate *x, const struct candidate *than)
  */
 static bool has_beta_class(const struct cache_row *row)
 {
-	struct bytes meta = wire_payload(cache_message(row), 1);
+	struct bytes meta = wire_payload(cache_message(row), NUMBER_OF_METADATA);
 
 	return memmem(meta.data, meta.len, BETA_CLASS, strlen(BETA_CLASS)) != NULL;
 }
 
 bool volume_may_be_of_class(const struct cache_row *volume, const struct cache_row *claim)
 {
-	return volume_class_suits(wire_payload(wire_payload(cache_message(volume), 2), 6),
-				  wire_payload(wire_payload(cache_message(claim), 2), 5)) ||
+	return volume_class_suits(
+		       wire_payload(wire_payload(cache_message(volume),
+						 NUMBER_OF(PersistentVolume, spec)),
+				    NUMBER_OF(PersistentVolumeSpec, storageClassName)),
+		       wire_payload(wire_payload(cache_message(claim),
+						 NUMBER_OF(PersistentVolumeClaim, spec)),
+				    NUMBER_OF(PersistentVolumeClaimSpec, storageClassName))) ||
 	       has_beta_class(volume) || has_beta_class(claim);
 }
 
@@ -151,10 +157,13 @@ bool volume_may_be_of_class(const struct cache_row *volume, const struct cache_r
  */
 static bool is_excluded(const struct cache_row *volume, const struct cache_row *claim, bool delayed)
 {
-	struct bytes ref = wire_payload(wire_payload(cache_message(volume), 2), 4);
+	struct bytes ref =
+		wire_payload(wire_payload(cache_message(volume), NUMBER_OF(PersistentVolume, spec)),
+			     NUMBER_OF(PersistentVolumeSpec, claimRef));
 
 	if (ref.len > 0)
-		return !bytes_eq_str(wire_payload(ref, 3), claim->name);
+		return !bytes_eq_str(wire_payload(ref, NUMBER_OF(ObjectReference, name)),
+				     claim->name);
 	return delayed || !volume->ready || !volume_may_be_of_class(volume, claim);
 }
 

@@ -11,12 +11,12 @@
 #include "daemon/client/rpc.h"
 #include "daemon/client/terminal.h"
 #include "proto/out/etcd/rpc.pb-c.h"
+#include "proto/out/etcd_numbers.h"
 #include "store/database/backup.h"
 #include "store/encryption/root_key.h"
 
-#define READ_MS       30000
-#define SILENCE_MS    600000 /* A master copies its database before it sends the first byte. */
-#define RESPONSE_BLOB 3      /* Field of SnapshotResponse. */
+#define READ_MS    30000
+#define SILENCE_MS 600000 /* A master copies its database before it sends the first byte. */
 
 struct download {
 	struct rpc rpc;
@@ -29,7 +29,7 @@ static struct err *on_piece(struct rpc *r, struct bytes packed)
 
 	progress_slowly("%lld MiB of the snapshot have arrived",
 			(long long)lseek(fd, 0, SEEK_CUR) >> 20);
-	return fd_write(fd, wire_payload(packed, RESPONSE_BLOB));
+	return fd_write(fd, wire_payload(packed, NUMBER_OF(SnapshotResponse, blob)));
 }
 
 static struct err *download_from(struct request_target to, enum download_source from, int fd)

@@ -17,16 +17,12 @@
 #include "health/health.h"
 #include "health/thresholds.h"
 #include "master/health/facts.h"
+#include "proto/out/k8s_numbers.h"
 
 #define LIST_BYTES_MAX  ((size_t)16 << 20) /* As stored, of a list without namespaces. */
 #define INPUT_BYTES_MAX ((size_t)64 << 20) /* Of all objects in namespaces. */
 
 /* ---- pods ---- */
-
-/* Field numbers. */
-enum { POD_METADATA = 1, POD_STATUS = 3, METADATA_DELETION = 9 };
-enum { STATUS_PHASE = 1, STATUS_CONDITIONS = 2, STATUS_CONTAINERS = 8 };
-enum { CONDITION_TYPE = 1, CONDITION_STATUS = 2, CONTAINER_RESTARTS = 5 };
 
 static bool has_restarted(struct bytes container)
 {
@@ -34,22 +30,23 @@ static bool has_restarted(struct bytes container)
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == CONTAINER_RESTARTS && f.type == WIRE_VARINT)
+		if (f.number == NUMBER_OF(ContainerStatus, restartCount) && f.type == WIRE_VARINT)
 			return f.varint > HEALTH_RESTARTS_USUAL;
 	return false;
 }
 
 static bool has_succeeded(struct bytes stored)
 {
-	const struct bytes status = wire_payload(codec_envelope_message(stored), POD_STATUS);
+	const struct bytes status =
+		wire_payload(codec_envelope_message(stored), NUMBER_OF(Pod, status));
 
-	return bytes_eq_str(wire_payload(status, STATUS_PHASE), "Succeeded");
+	return bytes_eq_str(wire_payload(status, NUMBER_OF(PodStatus, phase)), "Succeeded");
 }
 
 bool health_is_pod_well(struct bytes stored)
 {
 	const struct bytes pod = codec_envelope_message(stored),
-			   status = wire_payload(pod, POD_STATUS);
+			   status = wire_payload(pod, NUMBER_OF(Pod, status));
 	struct wire w = wire_open(status);
 	struct wire_field f;
 	bool is_ready = false;
@@ -59,14 +56,16 @@ bool health_is_pod_well(struct bytes stored)
 	while (wire_next(&w, &f)) {
 		if (f.type != WIRE_BYTES)
 			continue;
-		if (f.number == STATUS_CONTAINERS && has_restarted(f.payload))
+		if (f.number == NUMBER_OF(PodStatus, containerStatuses) && has_restarted(f.payload))
 			return false;
-		if (f.number == STATUS_CONDITIONS &&
-		    bytes_eq_str(wire_payload(f.payload, CONDITION_TYPE), "Ready"))
-			is_ready = bytes_eq_str(wire_payload(f.payload, CONDITION_STATUS), "True");
+		if (f.number == NUMBER_OF(PodStatus, conditions) &&
+		    bytes_eq_str(wire_payload(f.payload, NUMBER_OF(PodCondition, type)), "Ready"))
+			is_ready = bytes_eq_str(
+				wire_payload(f.payload, NUMBER_OF(PodCondition, status)), "True");
 	}
-	return is_ready &&
-	       wire_payload(wire_payload(pod, POD_METADATA), METADATA_DELETION).len == 0;
+	return is_ready && wire_payload(wire_payload(pod, NUMBER_OF_METADATA),
+					NUMBER_OF(ObjectMeta, deletionTimestamp))
+					   .len == 0;
 }
 
 /* ---- one object ---- */

@@ -9,26 +9,10 @@
  */
 #include "base/encoding.h"
 #include "net/grpc/grpc_server.h"
+#include "proto/out/descriptor_numbers.h"
 
-enum {
-	FILE_IN_SET = 1,
-	FILE_NAME = 1,
-	FILE_PACKAGE = 2,
-	FILE_DEPENDENCY = 3,
-	FILE_MESSAGE = 4,
-	FILE_ENUM = 5,
-	FILE_SERVICE = 6,
-	FILE_EXTENSION = 7,
-	MESSAGE_FIELD = 2,
-	MESSAGE_NESTED = 3,
-	MESSAGE_ENUM = 4,
-	MESSAGE_EXTENSION = 6,
-	MESSAGE_ONEOF = 8,
-	ENUM_VALUE = 2,
-	SERVICE_METHOD = 2,
-	NAME = 1, /* In every kind of descriptor. */
-	DEPTH_MAX = 32,
-};
+#define NAME      NUMBER_OF(DescriptorProto, name) /* The same in every kind of descriptor. */
+#define DEPTH_MAX 32
 
 static bool read_varint(struct bytes in, size_t *pos, uint64_t *ret)
 {
@@ -91,7 +75,7 @@ bool grpc_descriptor_next(struct bytes set, size_t *pos, struct bytes *ret_file)
 	uint32_t number;
 
 	while (next_field(set, pos, &number, ret_file)) {
-		if (number == FILE_IN_SET)
+		if (number == NUMBER_OF(FileDescriptorSet, file))
 			return true;
 	}
 	return false;
@@ -99,12 +83,12 @@ bool grpc_descriptor_next(struct bytes set, size_t *pos, struct bytes *ret_file)
 
 struct bytes grpc_descriptor_name(struct bytes file)
 {
-	return find_field(file, FILE_NAME, 0);
+	return find_field(file, NUMBER_OF(FileDescriptorProto, name), 0);
 }
 
 struct bytes grpc_descriptor_import(struct bytes file, size_t n)
 {
-	return find_field(file, FILE_DEPENDENCY, n);
+	return find_field(file, NUMBER_OF(FileDescriptorProto, dependency), n);
 }
 
 /* Removes the prefix "name" or "name." from a symbol. False: it has another prefix. */
@@ -130,18 +114,19 @@ static bool child_kind(enum kind parent, uint32_t number, enum kind *ret)
 	*ret = KIND_LEAF;
 	switch (parent) {
 	case KIND_MESSAGE:
-		if (number == MESSAGE_NESTED)
+		if (number == NUMBER_OF(DescriptorProto, nested_type))
 			*ret = KIND_MESSAGE;
-		else if (number == MESSAGE_ENUM)
+		else if (number == NUMBER_OF(DescriptorProto, enum_type))
 			*ret = KIND_ENUM;
 		else
-			return number == MESSAGE_FIELD || number == MESSAGE_EXTENSION ||
-			       number == MESSAGE_ONEOF;
+			return number == NUMBER_OF(DescriptorProto, field) ||
+			       number == NUMBER_OF(DescriptorProto, extension) ||
+			       number == NUMBER_OF(DescriptorProto, oneof_decl);
 		return true;
 	case KIND_ENUM:
-		return number == ENUM_VALUE;
+		return number == NUMBER_OF(EnumDescriptorProto, value);
 	case KIND_SERVICE:
-		return number == SERVICE_METHOD;
+		return number == NUMBER_OF(ServiceDescriptorProto, method);
 	case KIND_LEAF:
 		break;
 	}
@@ -156,7 +141,8 @@ static bool has_value(struct bytes enumeration, struct bytes symbol)
 	size_t pos = 0;
 
 	while (next_field(enumeration, &pos, &number, &value)) {
-		if (number == ENUM_VALUE && bytes_eq(find_field(value, NAME, 0), symbol))
+		if (number == NUMBER_OF(EnumDescriptorProto, value) &&
+		    bytes_eq(find_field(value, NAME, 0), symbol))
 			return true;
 	}
 	return false;
@@ -186,7 +172,7 @@ static bool defines_symbol(enum kind kind, struct bytes descriptor, struct bytes
 
 bool grpc_descriptor_defines(struct bytes file, struct bytes symbol)
 {
-	struct bytes package = find_field(file, FILE_PACKAGE, 0);
+	struct bytes package = find_field(file, NUMBER_OF(FileDescriptorProto, package), 0);
 	struct bytes child;
 	uint32_t number;
 	size_t pos = 0;
@@ -197,16 +183,16 @@ bool grpc_descriptor_defines(struct bytes file, struct bytes symbol)
 		enum kind kind;
 
 		switch (number) {
-		case FILE_MESSAGE:
+		case NUMBER_OF(FileDescriptorProto, message_type):
 			kind = KIND_MESSAGE;
 			break;
-		case FILE_ENUM:
+		case NUMBER_OF(FileDescriptorProto, enum_type):
 			kind = KIND_ENUM;
 			break;
-		case FILE_SERVICE:
+		case NUMBER_OF(FileDescriptorProto, service):
 			kind = KIND_SERVICE;
 			break;
-		case FILE_EXTENSION:
+		case NUMBER_OF(FileDescriptorProto, extension):
 			kind = KIND_LEAF;
 			break;
 		default:

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: protoc-gen-tripod, a protoc plugin that converts the .proto files of proto/k8s to the
- * const tables of proto/tables.h.
+ * const tables of proto/tables.h. With a parameter, it instead writes the header of that name for
+ * proto/numbers.h.
  *
  * protoc writes a CodeGeneratorRequest to standard input and reads a CodeGeneratorResponse from
  * standard output. All files must be in one request, because they share indexes. Errors in the
@@ -54,7 +55,24 @@ static struct err *write_response(Google__Protobuf__Compiler__CodeGeneratorRespo
 	return write_all(STDOUT_FILENO, buf_bytes(&out));
 }
 
-static struct err *generate_tables(void)
+static struct err *generate_numbers(const Google__Protobuf__Compiler__CodeGeneratorRequest *request)
+{
+	Google__Protobuf__Compiler__CodeGeneratorResponse response =
+		GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__INIT;
+	Google__Protobuf__Compiler__CodeGeneratorResponse__File file, *list = &file;
+	scoped_buf text = { 0 };
+
+	emit_numbers(request, &text);
+	buf_add_byte(&text, 0);
+	google__protobuf__compiler__code_generator_response__file__init(&file);
+	file.name = request->parameter;
+	file.content = (char *)text.data;
+	response.file = &list;
+	response.n_file = 1;
+	return write_response(&response);
+}
+
+static struct err *generate_tables(const Google__Protobuf__Compiler__CodeGeneratorRequest *request)
 {
 	Google__Protobuf__Compiler__CodeGeneratorResponse response =
 		GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__INIT;
@@ -63,17 +81,11 @@ static struct err *generate_tables(void)
 	static const char *const names[3] = { "k8s_tables.c", "k8s_ids.h", "k8s_hooks.tbl" };
 	static void (*const emitters[3])(const struct model *,
 					 struct buf *) = { emit_tables, emit_ids, emit_hooks };
-	Google__Protobuf__Compiler__CodeGeneratorRequest *request;
-	scoped_buf in = { 0 };
 	struct buf texts[3] = { { 0 } };
 	struct model model = { 0 };
 	scoped_err struct err *bad = NULL;
 	struct err *e;
 
-	TRY(read_all(STDIN_FILENO, &in));
-	request = google__protobuf__compiler__code_generator_request__unpack(NULL, in.len, in.data);
-	if (request == NULL)
-		return err_new(ERR_CORRUPT, "the request is not a CodeGeneratorRequest");
 	arena_init(&model.arena, 65536);
 	bad = model_build(&model, request);
 	if (bad != NULL) {
@@ -93,14 +105,28 @@ static struct err *generate_tables(void)
 	e = write_response(&response);
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		buf_deinit(&texts[i]);
-	google__protobuf__compiler__code_generator_request__free_unpacked(request, NULL);
 	model_deinit(&model);
+	return e;
+}
+
+static struct err *answer_request(void)
+{
+	Google__Protobuf__Compiler__CodeGeneratorRequest *request;
+	scoped_buf in = { 0 };
+	struct err *e;
+
+	TRY(read_all(STDIN_FILENO, &in));
+	request = google__protobuf__compiler__code_generator_request__unpack(NULL, in.len, in.data);
+	if (request == NULL)
+		return err_new(ERR_CORRUPT, "the request is not a CodeGeneratorRequest");
+	e = request->parameter != NULL ? generate_numbers(request) : generate_tables(request);
+	google__protobuf__compiler__code_generator_request__free_unpacked(request, NULL);
 	return e;
 }
 
 int main(void)
 {
-	scoped_err struct err *e = generate_tables();
+	scoped_err struct err *e = answer_request();
 
 	if (e == NULL)
 		return 0;

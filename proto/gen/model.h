@@ -70,4 +70,7 @@ void emit_tables(const struct model *m, struct buf *out);
 void emit_ids(const struct model *m, struct buf *out);
 void emit_hooks(const struct model *m, struct buf *out);
 
+/* Writes a header with the numbers of the fields. It needs no model, so any .proto file will do. */
+void emit_numbers(const Google__Protobuf__Compiler__CodeGeneratorRequest *request, struct buf *out);
+
 #endif

@@ -3,21 +3,10 @@
 #include "store/encryption/command.h"
 
 #include "base/encoding.h"
+#include "proto/out/store_numbers.h"
 #include "store/encryption/vault.h"
 
 #define CONTEXT BYTES_STR("a command of the log")
-
-/* Field numbers of log.proto. */
-enum {
-	FIELD_TXN = 3,
-	FIELD_BATCH = 9,
-	FIELD_KEY_CHANGE = 11,
-	TXN_COMPARE = 1,
-	COMPARE_VALUE = 6,
-	OP_PUT = 2,
-	OP_TXN = 4,
-	PUT_KEY = 1,
-};
 
 static struct bytes find_field(struct bytes message, uint64_t wanted)
 {
@@ -38,12 +27,13 @@ static bool txn_is_secret(const struct keyring *r, struct bytes txn)
 	uint64_t number;
 
 	while (machine_read_field(&txn, &number, &part)) {
-		if (number == TXN_COMPARE) {
-			if (find_field(part, COMPARE_VALUE).len > 0)
+		if (number == NUMBER_OF(Txn, compare)) {
+			if (find_field(part, NUMBER_OF(Compare, value)).len > 0)
 				return true;
 		} else if (machine_read_field(&part, &number, &op)) {
-			if (number == OP_TXN ||
-			    (number == OP_PUT && keyring_covers(r, find_field(op, PUT_KEY))))
+			if (number == NUMBER_OF(Op, txn) ||
+			    (number == NUMBER_OF(Op, put) &&
+			     keyring_covers(r, find_field(op, NUMBER_OF(Put, key)))))
 				return true;
 		}
 	}
@@ -68,10 +58,11 @@ enum command_secrecy command_classify(const struct keyring *r, struct bytes pack
 	uint64_t number;
 
 	while (machine_read_field(&packed, &number, &body)) {
-		if (number == FIELD_KEY_CHANGE)
+		if (number == NUMBER_OF(Command, key_change))
 			return COMMAND_KEY_CHANGE;
-		if (keyring_is_on(r) && ((number == FIELD_TXN && txn_is_secret(r, body)) ||
-					 (number == FIELD_BATCH && batch_is_secret(r, body))))
+		if (keyring_is_on(r) &&
+		    ((number == NUMBER_OF(Command, txn) && txn_is_secret(r, body)) ||
+		     (number == NUMBER_OF(Command, batch) && batch_is_secret(r, body))))
 			return COMMAND_SECRET;
 	}
 	return COMMAND_PLAIN;
@@ -87,9 +78,9 @@ struct bytes command_seal(const struct keyring *r, struct arena *a, struct bytes
 
 		ASSERT(machine_read_field(&packed, &number, &body));
 		field.len -= packed.len;
-		if (number == FIELD_TXN || number == FIELD_BATCH) {
+		if (number == NUMBER_OF(Command, txn) || number == NUMBER_OF(Command, batch)) {
 			field = keyring_seal(r, CONTEXT, field, &room);
-			buf_add_varint(&out, COMMAND_FIELD_SEALED << 3 | 2);
+			buf_add_varint(&out, NUMBER_OF(Command, sealed) << 3 | 2);
 			buf_add_varint(&out, field.len);
 		}
 		buf_add(&out, field.data, field.len);

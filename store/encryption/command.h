@@ -5,8 +5,6 @@
 
 #include "store/state_machine.h"
 
-#define COMMAND_FIELD_SEALED 10
-
 enum command_secrecy { COMMAND_PLAIN, COMMAND_SECRET, COMMAND_KEY_CHANGE };
 enum command_secrecy command_classify(const struct keyring *r, struct bytes packed);
 /* A secret command with its transactions encrypted, in the arena. It grows by less than 50 bytes. */

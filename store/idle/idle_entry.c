@@ -9,11 +9,12 @@
 
 #include "base/array.h"
 #include "base/limits.h"
+#include "proto/out/store_numbers.h"
 #include "store/range.h"
 #include "store/state_machine.h"
 
 #define FORMAT     2
-#define TAG_FORMAT (1 << 3)
+#define TAG_FORMAT (NUMBER_OF(idle_Entry, format) << 3)
 
 bool idle_is_entry(struct bytes entry)
 {

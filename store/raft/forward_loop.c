@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "proto/out/store_numbers.h"
 #include "store/store_private.h"
 
 #define LOG_COMPONENT "store"
@@ -33,11 +34,11 @@
 #define FORWARD_BYTES_MAX    (1024 * 1024)
 #define FORWARD_COMMANDS_MAX 1024
 #define HOLD_MS              20
-#define TAG_ENTRY_COMMAND    ((2 << 3) | 2)
-#define TAG_COMMAND_ID       ((1 << 3) | 2)
-#define TAG_MESSAGE_FORWARD  ((7 << 3) | 2)
-#define TAG_FORWARD_TERM     ((1 << 3) | 0)
-#define TAG_FORWARD_COMMAND  ((15 << 3) | 2)
+#define TAG_ENTRY_COMMAND    ((NUMBER_OF(log_Entry, command) << 3) | 2)
+#define TAG_COMMAND_ID       ((NUMBER_OF(Command, id) << 3) | 2)
+#define TAG_MESSAGE_FORWARD  ((NUMBER_OF(Message, forward) << 3) | 2)
+#define TAG_FORWARD_TERM     ((NUMBER_OF(Forward, term) << 3) | 0)
+#define TAG_FORWARD_COMMAND  ((NUMBER_OF(Forward, command) << 3) | 2)
 #define ID_BYTES_MAX         64
 
 METRIC_COUNTER(proposed_entries, "tripod_store_proposed_entries_total",
@@ -94,7 +95,7 @@ static struct blob *pack_entry(const struct piece *pieces, size_t n, size_t byte
 	struct blob *b = blob_new_uninit(2 + bytes);
 	uint8_t *at = b->data;
 
-	*at++ = (1 << 3) | 0; /* Entry.format */
+	*at++ = (NUMBER_OF(log_Entry, format) << 3) | 0;
 	*at++ = 1;
 	for (size_t i = 0; i < n; i++)
 		at = append_piece(at, TAG_ENTRY_COMMAND, &pieces[i]);

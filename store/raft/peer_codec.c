@@ -9,9 +9,10 @@
 #include "store/raft/peer_codec.h"
 
 #include "base/encoding.h"
+#include "proto/out/store_numbers.h"
 
-#define TAG_APPEND  ((3 << 3) | 2)
-#define TAG_PAYLOAD ((15 << 3) | 2)
+#define TAG_APPEND  ((NUMBER_OF(Message, append) << 3) | 2)
+#define TAG_PAYLOAD ((NUMBER_OF(Append, payload) << 3) | 2)
 
 static bool skip_field(struct bytes *b, uint64_t n)
 {

@@ -51,9 +51,6 @@ struct err *codec_normalize_applied(struct arena *a, struct type t, struct value
  */
 struct err *codec_json_form(struct arena *a, struct type t, struct value *v) MUST_CHECK;
 
-/* Field number of resourceVersion in ObjectMeta. */
-#define META_RESOURCE_VERSION 6
-
 struct codec_json_options {
 	uint64_t revision; /* Written as metadata.resourceVersion; 0: keep that of the object. */
 	bool no_type_meta; /* For items of lists of built-in kinds. */

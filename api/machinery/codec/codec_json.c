@@ -7,6 +7,7 @@
 #include "api/machinery/codec/codec_json_rules.h"
 #include "api/machinery/codec/codec_slots.h"
 #include "api/machinery/custom/custom.h"
+#include "proto/out/k8s_numbers.h"
 
 static void write_message(struct json_out *w, struct type t, struct value *object);
 static void write_field(struct json_out *w, struct type t, const struct schema_field *f,
@@ -139,7 +140,7 @@ static void write_message(struct json_out *w, struct type t, struct value *objec
 		if (w->read_back && v != NULL && f->shape != SHAPE_SINGLE && v->len == 0)
 			v = NULL;
 
-		if (put_revision && f->number == META_RESOURCE_VERSION) {
+		if (put_revision && f->number == NUMBER_OF(ObjectMeta, resourceVersion)) {
 			json_write_revision(w);
 			continue;
 		}

@@ -15,6 +15,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/machinery/codec/wire_scan.h"
 #include "base/limits.h"
+#include "proto/out/k8s_numbers.h"
 
 /* For the less frequent types, whose buffers and registers would cost time for every field. */
 #define OWN_FRAME           __attribute__((noinline))
@@ -59,9 +60,9 @@ static OWN_FRAME struct err *read_time(struct reader *r, struct type t, struct b
 		return NULL;
 	}
 	while (wire_scan(&w, &f)) {
-		if (f.number == 1 && f.type == WIRE_VARINT)
+		if (f.number == NUMBER_OF(Time, seconds) && f.type == WIRE_VARINT)
 			time.seconds = (int64_t)f.varint;
-		else if (f.number == 2 && f.type == WIRE_VARINT)
+		else if (f.number == NUMBER_OF(Time, nanos) && f.type == WIRE_VARINT)
 			time.nanos = (int32_t)f.varint;
 	}
 	if (wire_bad(&w) || time.nanos < 0 || time.nanos > 999999999)
@@ -85,7 +86,7 @@ static OWN_FRAME struct err *read_quantity(struct reader *r, struct type t, stru
 	size_t len;
 
 	while (wire_next(&w, &f))
-		if (f.number == 1 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF(Quantity, string) && f.type == WIRE_BYTES)
 			in = f.payload;
 	if (wire_bad(&w))
 		return corrupt_error(t, "bad quantity");
@@ -108,11 +109,11 @@ static OWN_FRAME struct err *read_int_or_string(struct type t, struct bytes b, s
 	struct bytes text = BYTES("", 0);
 
 	while (wire_next(&w, &f)) {
-		if (f.number == 1 && f.type == WIRE_VARINT)
+		if (f.number == NUMBER_OF(IntOrString, type) && f.type == WIRE_VARINT)
 			kind = f.varint;
-		else if (f.number == 2 && f.type == WIRE_VARINT)
+		else if (f.number == NUMBER_OF(IntOrString, intVal) && f.type == WIRE_VARINT)
 			number = (int32_t)f.varint;
-		else if (f.number == 3 && f.type == WIRE_BYTES)
+		else if (f.number == NUMBER_OF(IntOrString, strVal) && f.type == WIRE_BYTES)
 			text = f.payload;
 	}
 	if (wire_bad(&w) || kind > 1)
@@ -131,7 +132,7 @@ static OWN_FRAME struct err *read_duration(struct reader *r, struct type t, stru
 	size_t len;
 
 	while (wire_next(&w, &f))
-		if (f.number == 1 && f.type == WIRE_VARINT)
+		if (f.number == NUMBER_OF(Duration, duration) && f.type == WIRE_VARINT)
 			nanos = (int64_t)f.varint;
 	if (wire_bad(&w))
 		return corrupt_error(t, "bad duration");
@@ -148,7 +149,7 @@ static OWN_FRAME struct err *read_raw(struct reader *r, struct type t, struct by
 	struct bytes raw = BYTES(NULL, 0);
 
 	while (wire_next(&w, &f))
-		if (f.number == 1 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF(RawExtension, raw) && f.type == WIRE_BYTES)
 			raw = f.payload;
 	if (wire_bad(&w))
 		return corrupt_error(t, "bad raw value");
@@ -307,9 +308,9 @@ static OWN_FRAME struct err *read_entry(struct reader *r, struct type t,
 	struct value v;
 
 	while (wire_next(&w, &part)) {
-		if (part.number == 1 && part.type == WIRE_BYTES)
+		if (part.number == NUMBER_OF_KEY && part.type == WIRE_BYTES)
 			key = part.payload;
-		else if (part.number == 2)
+		else if (part.number == NUMBER_OF_VALUE)
 			value = part;
 	}
 	if (wire_bad(&w))
@@ -538,7 +539,7 @@ struct bytes codec_envelope_message(struct bytes b)
 		return BYTES(NULL, 0);
 	w = wire_open(BYTES(b.data + 4, b.len - 4));
 	while (wire_scan(&w, &f))
-		if (f.number == 2 && f.type == WIRE_BYTES)
+		if (f.number == NUMBER_OF(Unknown, raw) && f.type == WIRE_BYTES)
 			return f.payload;
 	return BYTES(NULL, 0);
 }
@@ -556,21 +557,23 @@ struct err *codec_envelope_open(struct bytes b, struct codec_envelope *ret)
 	while (wire_scan(&w, &f)) {
 		if (f.type != WIRE_BYTES)
 			continue;
-		if (f.number == 1) {
+		if (f.number == NUMBER_OF(Unknown, typeMeta)) {
 			struct wire meta = wire_open(f.payload);
 			struct wire_field part;
 
 			while (wire_scan(&meta, &part)) {
-				if (part.type == WIRE_BYTES && part.number == 1)
+				if (part.type == WIRE_BYTES &&
+				    part.number == NUMBER_OF(runtime_TypeMeta, apiVersion))
 					out.api_version = part.payload;
-				else if (part.type == WIRE_BYTES && part.number == 2)
+				else if (part.type == WIRE_BYTES &&
+					 part.number == NUMBER_OF(runtime_TypeMeta, kind))
 					out.kind = part.payload;
 			}
 			if (wire_bad(&meta))
 				return err_new(ERR_BAD_REQUEST, "proto: TypeMeta: unexpected EOF");
-		} else if (f.number == 2) {
+		} else if (f.number == NUMBER_OF(Unknown, raw)) {
 			out.raw = f.payload;
-		} else if (f.number == 4) {
+		} else if (f.number == NUMBER_OF(Unknown, contentType)) {
 			out.content_type = f.payload;
 		}
 	}

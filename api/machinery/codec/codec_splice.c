@@ -10,6 +10,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire_scan.h"
 #include "base/encoding.h"
+#include "proto/out/k8s_numbers.h"
 
 /* Bytes that are reserved at once for what is added to a message. */
 #define ENVELOPE_BYTES 128
@@ -33,13 +34,13 @@ static struct err *find_revision(struct bytes meta, struct bytes *ret)
 	struct wire_field f;
 
 	for (; wire_scan(&w, &f); start = w.p) {
-		if (f.number < META_RESOURCE_VERSION)
+		if (f.number < NUMBER_OF(ObjectMeta, resourceVersion))
 			continue;
-		if (f.number == META_RESOURCE_VERSION && from != NULL)
+		if (f.number == NUMBER_OF(ObjectMeta, resourceVersion) && from != NULL)
 			return &duplicate_version;
 		if (from == NULL) {
 			from = start;
-			end = f.number == META_RESOURCE_VERSION ? w.p : start;
+			end = f.number == NUMBER_OF(ObjectMeta, resourceVersion) ? w.p : start;
 		}
 	}
 	if (wire_bad(&w))
@@ -52,7 +53,7 @@ static struct err *find_revision(struct bytes meta, struct bytes *ret)
 
 static bool has_object_meta(struct type t)
 {
-	return t.message->field_count > 0 && type_field(t, 0)->number == 1 &&
+	return t.message->field_count > 0 && type_field(t, 0)->number == NUMBER_OF_METADATA &&
 	       type_field(t, 0)->type == FIELD_MESSAGE &&
 	       type_of_field(t, type_field(t, 0)).message ==
 		       type_builtin(K8S_META_V1_OBJECT_META).message;
@@ -78,7 +79,7 @@ struct err *codec_splice_plan(struct type t, struct bytes b, uint64_t revision,
 		*ret = (struct splice_plan){ .bytes = b.len, .after = b };
 		return NULL;
 	}
-	if (!wire_scan(&w, &f) || f.number != 1 || f.type != WIRE_BYTES) {
+	if (!wire_scan(&w, &f) || f.number != NUMBER_OF_METADATA || f.type != WIRE_BYTES) {
 		if (b.len > 0 && wire_bad(&w))
 			return err_new(ERR_CORRUPT, "stored object is truncated");
 		w = wire_open(b);
@@ -99,10 +100,10 @@ void codec_splice_write(const struct splice_plan *plan, struct buf *out)
 {
 	if (plan->revision != 0) {
 		buf_reserve(out, plan->bytes);
-		buf_add_byte(out, 1 << 3 | WIRE_BYTES);
+		buf_add_byte(out, NUMBER_OF_METADATA << 3 | WIRE_BYTES);
 		buf_add_varint(out, plan->metadata_bytes);
 		buf_add(out, plan->before.data, plan->before.len);
-		buf_add_byte(out, META_RESOURCE_VERSION << 3 | WIRE_BYTES);
+		buf_add_byte(out, NUMBER_OF(ObjectMeta, resourceVersion) << 3 | WIRE_BYTES);
 		buf_add_byte(out, count_digits(plan->revision));
 		json_write_int(out, (int64_t)plan->revision);
 	}

@@ -18,6 +18,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/machinery/codec/wire_scan.h"
 #include "base/limits.h"
+#include "proto/out/k8s_numbers.h"
 
 /* Declared fields of a message are bits of one word. proto/gen rejects larger types. */
 #define FIELDS_MAX 64
@@ -81,9 +82,9 @@ static OWN_FRAME struct err *write_time(struct json_out *w, struct bytes b, bool
 		return NULL;
 	}
 	while (wire_scan(&wire, &f)) {
-		if (f.type == WIRE_VARINT && f.number == 1)
+		if (f.type == WIRE_VARINT && f.number == NUMBER_OF(Time, seconds))
 			time.seconds = (int64_t)f.varint;
-		else if (f.type == WIRE_VARINT && f.number == 2)
+		else if (f.type == WIRE_VARINT && f.number == NUMBER_OF(Time, nanos))
 			time.nanos = (int32_t)f.varint;
 	}
 	if (wire_bad(&wire) || time.nanos < 0)
@@ -104,11 +105,11 @@ static OWN_FRAME struct err *write_int_or_string(struct json_out *w, struct byte
 	struct bytes text = BYTES("", 0);
 
 	while (wire_next(&wire, &f)) {
-		if (f.type == WIRE_VARINT && f.number == 1)
+		if (f.type == WIRE_VARINT && f.number == NUMBER_OF(IntOrString, type))
 			is_text = f.varint == 1;
-		else if (f.type == WIRE_VARINT && f.number == 2)
+		else if (f.type == WIRE_VARINT && f.number == NUMBER_OF(IntOrString, intVal))
 			number = (int32_t)f.varint;
-		else if (f.type == WIRE_BYTES && f.number == 3)
+		else if (f.type == WIRE_BYTES && f.number == NUMBER_OF(IntOrString, strVal))
 			text = f.payload;
 	}
 	if (wire_bad(&wire))
@@ -128,8 +129,9 @@ static OWN_FRAME struct err *write_wrapped(struct json_out *w, enum field_type t
 	struct wire_field f = { .type = expected, .varint = 0, .payload = BYTES(NULL, 0) };
 	char text[TIMESTAMP_TEXT_MAX];
 
-	if (b.len > 0 &&
-	    (!wire_next(&wire, &f) || f.number != 1 || f.type != expected || wire.p != wire.end))
+	/* The only field of each of these messages has the same number. */
+	if (b.len > 0 && (!wire_next(&wire, &f) || f.number != NUMBER_OF(Duration, duration) ||
+			  f.type != expected || wire.p != wire.end))
 		return &odd;
 	if (type == FIELD_DURATION) {
 		buf_add_byte(w->out, '"');
@@ -171,12 +173,16 @@ static OWN_FRAME struct err *write_schema_or(struct json_out *w, struct type t,
 	bool has_list = false;
 
 	while (wire_next(&wire, &part)) {
-		if (part.type == WIRE_VARINT && part.number == 1) {
+		if (part.type == WIRE_VARINT &&
+		    part.number == NUMBER_OF(JSONSchemaPropsOrBool, allows)) {
 			allows = part.varint != 0;
-		} else if (part.type == WIRE_BYTES && part.number == (or_bool ? 2 : 1)) {
+		} else if (part.type == WIRE_BYTES &&
+			   part.number == (or_bool ? NUMBER_OF(JSONSchemaPropsOrBool, schema)
+						   : NUMBER_OF(JSONSchemaPropsOrArray, schema))) {
 			schema = part.payload;
 			has_schema = true;
-		} else if (part.type == WIRE_BYTES && part.number == 2) {
+		} else if (part.type == WIRE_BYTES &&
+			   part.number == NUMBER_OF(JSONSchemaPropsOrArray, jSONSchemas)) {
 			has_list = true;
 		}
 	}
@@ -186,7 +192,7 @@ static OWN_FRAME struct err *write_schema_or(struct json_out *w, struct type t,
 		struct cursor c;
 
 		TRY(open_message(b, &c));
-		while (c.field.number < 2)
+		while (c.field.number < NUMBER_OF(JSONSchemaPropsOrArray, jSONSchemas))
 			TRY(next_field(&c));
 		return write_list(w, wrapper, type_field(wrapper, 1), &c);
 	}
@@ -274,8 +280,9 @@ static OWN_FRAME struct err *write_map(struct json_out *w, struct type t,
 		struct wire entry = wire_open(c->field.payload);
 		struct wire_field key, value = { 0 };
 
-		if (c->field.type != WIRE_BYTES || !wire_next(&entry, &key) || key.number != 1 ||
-		    key.type != WIRE_BYTES || !wire_next(&entry, &value) || value.number != 2 ||
+		if (c->field.type != WIRE_BYTES || !wire_next(&entry, &key) ||
+		    key.number != NUMBER_OF_KEY || key.type != WIRE_BYTES ||
+		    !wire_next(&entry, &value) || value.number != NUMBER_OF_VALUE ||
 		    entry.p != entry.end)
 			return &odd;
 		buf_add_byte(w->out, (uint8_t)before);
@@ -436,7 +443,7 @@ static struct err *write_fields(struct json_out *w, struct type t, struct bytes 
 {
 	const struct schema_field *fields = type_field(t, 0);
 	const size_t count = t.message->field_count;
-	const uint32_t revision = put_revision ? META_RESOURCE_VERSION : END;
+	const uint32_t revision = put_revision ? NUMBER_OF(ObjectMeta, resourceVersion) : END;
 	struct passed passed;
 	struct cursor c, back;
 

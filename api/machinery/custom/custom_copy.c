@@ -13,6 +13,7 @@
 #include "api/machinery/codec/json_plain.h"
 #include "api/machinery/timestamp.h"
 #include "base/short_text.h"
+#include "proto/out/k8s_numbers.h"
 
 #define PROPERTIES_MAX 256 /* All of them are passed for each item of a list. */
 #define DEPTH_MAX      64
@@ -282,7 +283,8 @@ static bool pass_metadata(struct text *t, const uint8_t **ret_place)
 		const struct schema_field *f =
 			pass_next_key(t, &key) ? type_find(meta, key, &slot) : NULL;
 
-		if (f == NULL || f->number == META_RESOURCE_VERSION || !pass_field(t, meta, f))
+		if (f == NULL || f->number == NUMBER_OF(ObjectMeta, resourceVersion) ||
+		    !pass_field(t, meta, f))
 			return false;
 		if (is_key_before(key, BYTES_STR("resourceVersion")))
 			*ret_place = t->p;

@@ -4,6 +4,7 @@
  */
 #include "api/machinery/codec/wire.h"
 #include "api/server/auth/auth.h"
+#include "proto/out/k8s_numbers.h"
 
 /* Returns a reference; NULL: absent. */
 static struct store_kv *find_object(struct api_auth *auth, const char *group, const char *resource,
@@ -61,7 +62,7 @@ struct value *auth_object_meta(struct api_auth *auth, struct arena *a, const cha
 	if (kv == NULL)
 		return NULL;
 	v = ARENA_NEW(a, struct value);
-	meta = wire_payload(codec_envelope_message(store_kv_value(kv)), 1);
+	meta = wire_payload(codec_envelope_message(store_kv_value(kv)), NUMBER_OF_METADATA);
 	e = codec_protobuf_read(a, type_builtin(K8S_META_V1_OBJECT_META),
 				BYTES(arena_dup(a, meta.data, meta.len), meta.len), true, v);
 	store_kv_unref(kv);

@@ -6,45 +6,46 @@
 #include "api/machinery/codec/wire.h"
 #include "api/server/auth/authz_node.h"
 #include "base/encoding.h"
+#include "proto/out/k8s_numbers.h"
 
-/* Fields to copy, by their numbers in core_v1.proto and meta_v1.proto; the list ends with 0. */
+/* Fields to copy; the list ends with 0. */
 struct outline {
 	uint32_t number;
 	const struct outline *inner; /* NULL: the whole field. */
 };
 
 static const struct outline metadata[] = {
-	{ 1, NULL },  /* name */
-	{ 3, NULL },  /* namespace */
-	{ 5, NULL },  /* uid */
-	{ 6, NULL },  /* resourceVersion */
-	{ 9, NULL },  /* deletionTimestamp */
-	{ 11, NULL }, /* labels */
+	{ NUMBER_OF(ObjectMeta, name), NULL },
+	{ NUMBER_OF(ObjectMeta, namespace), NULL },
+	{ NUMBER_OF(ObjectMeta, uid), NULL },
+	{ NUMBER_OF(ObjectMeta, resourceVersion), NULL },
+	{ NUMBER_OF(ObjectMeta, deletionTimestamp), NULL },
+	{ NUMBER_OF(ObjectMeta, labels), NULL },
 	{ 0 },
 };
 static const struct outline container[] = {
-	{ 1, NULL },  /* name */
-	{ 6, NULL },  /* ports */
-	{ 24, NULL }, /* restartPolicy */
+	{ NUMBER_OF(Container, name), NULL },
+	{ NUMBER_OF(Container, ports), NULL },
+	{ NUMBER_OF(Container, restartPolicy), NULL },
 	{ 0 },
 };
 static const struct outline spec[] = {
-	{ 2, container },  /* containers */
-	{ 10, NULL },      /* nodeName */
-	{ 11, NULL },      /* hostNetwork */
-	{ 20, container }, /* initContainers */
+	{ NUMBER_OF(PodSpec, containers), container },
+	{ NUMBER_OF(PodSpec, nodeName), NULL },
+	{ NUMBER_OF(PodSpec, hostNetwork), NULL },
+	{ NUMBER_OF(PodSpec, initContainers), container },
 	{ 0 },
 };
 static const struct outline status[] = {
-	{ 1, NULL },  /* phase */
-	{ 6, NULL },  /* podIP */
-	{ 12, NULL }, /* podIPs */
+	{ NUMBER_OF(PodStatus, phase), NULL },
+	{ NUMBER_OF(PodStatus, podIP), NULL },
+	{ NUMBER_OF(PodStatus, podIPs), NULL },
 	{ 0 },
 };
 static const struct outline pod_fields[] = {
-	{ 1, metadata },
-	{ 2, spec },
-	{ 3, status },
+	{ NUMBER_OF(Pod, metadata), metadata },
+	{ NUMBER_OF(Pod, spec), spec },
+	{ NUMBER_OF(Pod, status), status },
 	{ 0 },
 };
 

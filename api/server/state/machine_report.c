@@ -7,19 +7,16 @@
 #include "api/machinery/storage_keys.h"
 #include "api/server/verbs/prefix_state.h"
 #include "base/metrics.h"
-
-/* Field numbers. */
-enum { NODE_METADATA = 1, NODE_STATUS = 3, METADATA_NAME = 1, STATUS_CONDITIONS = 4 };
-enum { CONDITION_TYPE = 1, CONDITION_STATUS = 2, CONDITION_MESSAGE = 6 };
+#include "proto/out/k8s_numbers.h"
 
 static struct bytes find_condition(struct bytes node, const char *type)
 {
-	struct wire w = wire_open(wire_payload(node, NODE_STATUS));
+	struct wire w = wire_open(wire_payload(node, NUMBER_OF(Node, status)));
 	struct wire_field f;
 
 	while (wire_next(&w, &f)) {
-		if (f.number == STATUS_CONDITIONS && f.type == WIRE_BYTES &&
-		    bytes_eq_str(wire_payload(f.payload, CONDITION_TYPE), type))
+		if (f.number == NUMBER_OF(NodeStatus, conditions) && f.type == WIRE_BYTES &&
+		    bytes_eq_str(wire_payload(f.payload, NUMBER_OF(NodeCondition, type)), type))
 			return f.payload;
 	}
 	return BYTES_STR("");
@@ -35,12 +32,14 @@ struct value machine_report_nodes(struct store *store, struct arena *a, const ch
 	for (size_t i = 0; i < all.kv_count; i++) {
 		const struct bytes node = codec_envelope_message(store_kv_value(all.kvs[i]));
 		const struct bytes c = find_condition(node, type);
-		const struct bytes name =
-			wire_payload(wire_payload(node, NODE_METADATA), METADATA_NAME);
+		const struct bytes name = wire_payload(wire_payload(node, NUMBER_OF_METADATA),
+						       NUMBER_OF(ObjectMeta, name));
 
-		if (bytes_eq_str(wire_payload(c, CONDITION_STATUS), "True") == is_true)
-			value_set_str(a, &found, arena_text(a, name),
-				      arena_text(a, wire_payload(c, CONDITION_MESSAGE)));
+		if (bytes_eq_str(wire_payload(c, NUMBER_OF(NodeCondition, status)), "True") ==
+		    is_true)
+			value_set_str(
+				a, &found, arena_text(a, name),
+				arena_text(a, wire_payload(c, NUMBER_OF(NodeCondition, message))));
 		store_kv_unref(all.kvs[i]);
 	}
 	return found;

@@ -11,6 +11,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/wire.h"
 #include "api/server/request.h"
+#include "proto/out/k8s_numbers.h"
 
 const char *event_expiry_prefix(struct arena *a)
 {
@@ -38,7 +39,7 @@ static int64_t read_time(struct bytes message)
 	int64_t seconds = 0;
 
 	while (wire_next(&w, &f))
-		if (f.number == 1 && f.type == WIRE_VARINT)
+		if (f.number == NUMBER_OF(Time, seconds) && f.type == WIRE_VARINT)
 			seconds = (int64_t)f.varint;
 	return seconds;
 }
@@ -50,15 +51,17 @@ static int64_t read_time(struct bytes message)
  */
 static int64_t last_written_s(struct bytes object)
 {
-	struct wire w = wire_open(wire_payload(codec_envelope_message(object), 1));
+	struct wire w = wire_open(wire_payload(codec_envelope_message(object), NUMBER_OF_METADATA));
 	struct wire_field f;
 	int64_t latest = 0;
 
 	while (wire_next(&w, &f)) {
-		if (f.type == WIRE_BYTES && f.number == 8)
+		if (f.type == WIRE_BYTES && f.number == NUMBER_OF(ObjectMeta, creationTimestamp))
 			latest = max(latest, read_time(f.payload));
-		else if (f.type == WIRE_BYTES && f.number == 17)
-			latest = max(latest, read_time(wire_payload(f.payload, 4)));
+		else if (f.type == WIRE_BYTES && f.number == NUMBER_OF(ObjectMeta, managedFields))
+			latest = max(latest,
+				     read_time(wire_payload(f.payload,
+							    NUMBER_OF(ManagedFieldsEntry, time))));
 	}
 	return latest;
 }

@@ -9,6 +9,7 @@
 
 #include "api/machinery/codec/yaml.h"
 #include "base/encoding.h"
+#include "proto/out/k8s_numbers.h"
 
 static void write_field_head(struct buf *out, unsigned number, size_t len)
 {
@@ -22,8 +23,7 @@ static void write_field(struct buf *out, unsigned number, struct bytes content)
 	buf_add(out, content.data, content.len);
 }
 
-/* ListMeta: selfLink = 1, resourceVersion = 2, continue = 3, remainingItemCount = 4. Like Go's
- * encoder, writes empty strings too. */
+/* Like Go's encoder, writes empty strings too. */
 void list_protobuf_begin(const struct list_meta *list, struct buf *out)
 {
 	char revision[24] = "";
@@ -31,19 +31,20 @@ void list_protobuf_begin(const struct list_meta *list, struct buf *out)
 
 	if (list->revision != 0)
 		snprintf(revision, sizeof(revision), "%lld", (long long)list->revision);
-	write_field(&meta, 1, BYTES(NULL, 0));
-	write_field(&meta, 2, BYTES_STR(revision));
-	write_field(&meta, 3, list->next != NULL ? BYTES_STR(list->next) : BYTES(NULL, 0));
+	write_field(&meta, NUMBER_OF(ListMeta, selfLink), BYTES(NULL, 0));
+	write_field(&meta, NUMBER_OF(ListMeta, resourceVersion), BYTES_STR(revision));
+	write_field(&meta, NUMBER_OF(ListMeta, continue),
+		    list->next != NULL ? BYTES_STR(list->next) : BYTES(NULL, 0));
 	if (list->next != NULL && list->remaining >= 0) {
-		buf_add_varint(&meta, 4 << 3);
+		buf_add_varint(&meta, NUMBER_OF(ListMeta, remainingItemCount) << 3);
 		buf_add_varint(&meta, (uint64_t)list->remaining);
 	}
-	write_field(out, 1, buf_bytes(&meta));
+	write_field(out, NUMBER_OF_METADATA, buf_bytes(&meta));
 }
 
 void list_protobuf_begin_item(size_t object_bytes, struct buf *out)
 {
-	write_field_head(out, 2, object_bytes);
+	write_field_head(out, NUMBER_OF_ITEMS, object_bytes);
 }
 
 size_t list_protobuf_size(size_t object_bytes)
@@ -55,29 +56,28 @@ size_t list_protobuf_size(size_t object_bytes)
 	return size;
 }
 
-/* runtime.Unknown: typeMeta = 1 (apiVersion = 1, kind = 2), raw = 2, contentEncoding = 3,
- * contentType = 4. The same bytes as codec_envelope_write, without a copy of the message. */
+/* The same bytes as codec_envelope_write, without a copy of the message. */
 void list_protobuf_type(const char *api_version, const char *kind, struct buf *out)
 {
 	scoped_buf type_meta = { 0 };
 
-	write_field(&type_meta, 1, BYTES_STR(api_version));
-	write_field(&type_meta, 2, BYTES_STR(kind));
+	write_field(&type_meta, NUMBER_OF(runtime_TypeMeta, apiVersion), BYTES_STR(api_version));
+	write_field(&type_meta, NUMBER_OF(runtime_TypeMeta, kind), BYTES_STR(kind));
 	buf_add(out, "k8s", 4);
-	write_field(out, 1, buf_bytes(&type_meta));
+	write_field(out, NUMBER_OF(Unknown, typeMeta), buf_bytes(&type_meta));
 }
 
 void list_protobuf_head(const char *api_version, const char *kind, size_t message_bytes,
 			struct buf *out)
 {
 	list_protobuf_type(api_version, kind, out);
-	write_field_head(out, 2, message_bytes);
+	write_field_head(out, NUMBER_OF(Unknown, raw), message_bytes);
 }
 
 void list_protobuf_tail(struct buf *out)
 {
-	write_field(out, 3, BYTES(NULL, 0));
-	write_field(out, 4, BYTES(NULL, 0));
+	write_field(out, NUMBER_OF(Unknown, contentEncoding), BYTES(NULL, 0));
+	write_field(out, NUMBER_OF(Unknown, contentType), BYTES(NULL, 0));
 }
 
 void list_yaml_split(struct bytes empty, const char *member, struct buf *head, struct buf *tail)

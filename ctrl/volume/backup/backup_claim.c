@@ -16,6 +16,7 @@
 #include "ctrl/controllers.h"
 #include "ctrl/volume/backup/backups.h"
 #include "ctrl/volume/provisioner.h"
+#include "proto/out/k8s_numbers.h"
 
 #define MINUTE_MS         INT64_C(60000)
 #define DAY_MS            (MINUTE_MS * 60 * 24)
@@ -254,7 +255,9 @@ const char *backup_repository_name(struct arena *a, const char *claim_uid, const
 /* From the name of a stored Secret: metadata 1, and there name 1. An epoch has no hyphen. */
 static struct bytes read_claim_uid(struct bytes secret, struct bytes prefix)
 {
-	const struct bytes name = wire_payload(wire_payload(codec_envelope_message(secret), 1), 1);
+	const struct bytes name =
+		wire_payload(wire_payload(codec_envelope_message(secret), NUMBER_OF_METADATA),
+			     NUMBER_OF(ObjectMeta, name));
 	const uint8_t *uid, *end;
 
 	if (!bytes_has_prefix(name, prefix))

@@ -17,6 +17,7 @@
 #include "api/machinery/tripod/loss.h"
 #include "ctrl/volume/local_path/local_path.h"
 #include "ctrl/volume/backup/retention.h"
+#include "proto/out/k8s_numbers.h"
 
 #define OBSTACLE_AGAIN_MS 15000
 
@@ -366,7 +367,9 @@ void kept_enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 
 	if (row == NULL || row->ready || e->kinds[KIND_KEPT_VOLUME]->count == 0)
 		return;
-	name = mem_text(wire_payload(wire_payload(cache_message(row), 2), 3));
+	name = mem_text(wire_payload(
+		wire_payload(cache_message(row), NUMBER_OF(PersistentVolumeClaim, spec)),
+		NUMBER_OF(PersistentVolumeClaimSpec, volumeName)));
 	if (cache_get(e->kinds[KIND_KEPT_VOLUME], "", name) != NULL)
 		enqueue_key(e, "", name);
 }

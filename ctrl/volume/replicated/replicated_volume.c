@@ -18,6 +18,7 @@
 #include "ctrl/volume/snapshot/fill.h"
 #include "ctrl/volume/kept/kept.h"
 #include "ctrl/volume/local_path/local_path.h"
+#include "proto/out/k8s_numbers.h"
 
 /* Free space changes without a key being enqueued. */
 #define UNSETTLED_AGAIN_MS 10000
@@ -534,7 +535,9 @@ static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 	target = fill_find_target(e->kinds[KIND_REPLICATED_VOLUME], claim->uid);
 	if (target != NULL)
 		enqueue_key(e, "", target->name);
-	bound = wire_payload(wire_payload(cache_message(claim), 2), 3);
+	bound = wire_payload(
+		wire_payload(cache_message(claim), NUMBER_OF(PersistentVolumeClaim, spec)),
+		NUMBER_OF(PersistentVolumeClaimSpec, volumeName));
 	name = bound.len > 0 ? mem_text(bound) : mem_printf("pvc-%s", claim->uid);
 	if (cache_get(e->kinds[KIND_REPLICATED_VOLUME], "", name) != NULL)
 		enqueue_key(e, "", name);
