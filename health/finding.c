@@ -189,6 +189,20 @@ static void set_default(const char **text, const char *fallback)
 		*text = fallback;
 }
 
+struct finding finding_quote(struct finding f, enum quotes quotes)
+{
+	for (; f.quotes < quotes; f.quotes++)
+		if (f.text != NULL && f.advice != NULL)
+			f.earlier[f.quotes] = (struct finding_words){ f.text, f.advice, f.detail };
+	return f;
+}
+
+static void hide_secrets(struct arena *a, const char **text, const char **detail)
+{
+	*text = hide_in_urls(a, *text);
+	*detail = hide_credentials(a, hide_in_urls(a, *detail));
+}
+
 void health_findings_add(struct arena *a, struct findings *list, struct finding f)
 {
 	const struct check_row *row = &check_rows[f.check];
@@ -200,10 +214,19 @@ void health_findings_add(struct arena *a, struct findings *list, struct finding 
 	set_default(&f.subject, row->subject);
 	set_default(&f.instance, f.where);
 	set_default(&f.machine, is_at_machine ? f.where : "");
+	set_default(&f.detail, "");
+	if (f.log != NULL && f.log[0] != '\0') {
+		f = finding_quote(f, QUOTES_SECRETS);
+		f.detail =
+			arena_printf(a, "%s%s%s", f.detail, f.detail[0] != '\0' ? "\n" : "", f.log);
+		f.log = "";
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		set_default(texts[i], "");
-	f.text = hide_in_urls(a, f.text);
-	f.detail = hide_credentials(a, hide_in_urls(a, f.detail));
+	hide_secrets(a, &f.text, &f.detail);
+	for (size_t i = 0; i < ARRAY_SIZE(f.earlier); i++)
+		if (f.earlier[i].text[0] != '\0')
+			hide_secrets(a, &f.earlier[i].text, &f.earlier[i].detail);
 	ARENA_GROW_BY_COUNT(a, list->items, list->count);
 	list->items[list->count++] = f;
 }

@@ -43,8 +43,17 @@ const char *finding_level_name(enum finding_level level);
 
 #define FINDING_EVERY_NODE "every node" /* As `where`. */
 
-/* What the judges say about a finding if they see only its namespace. An empty text: nothing. */
-struct finding_wording {
+/*
+ * The facts that words come from, from the least to the most guarded. Whoever may read one kind also
+ * gets the words from those before it (master/health/reader_step.c).
+ */
+enum quotes {
+	/* Objects in the namespace of the finding, their volumes and sockets, nodes, and classes. */
+	QUOTES_OBJECTS,
+	QUOTES_SECRETS, /* The logs and Secrets of that namespace. */
+	QUOTES_CLUSTER, /* Other namespaces, free volumes, and what machines and masters report. */
+};
+struct finding_words {
 	const char *text, *advice, *detail;
 };
 
@@ -64,16 +73,22 @@ struct finding {
 	const char *machine;  /* The one that it concerns; by default `where`, if that is one. */
 	struct value peers;   /* The machines at the other end of a failed path, as a list. */
 	bool is_effect;       /* An earlier finding explains it. */
-	const char *resource; /* Of the object at `where`: "pods", "jobs.batch"; "": unknown. */
+	const char *resource; /* Of the object at `where`: "pods", "jobs.batch"; "": it has none. */
 	const char *workload; /* Of a pod: "deployments.apps/web", or "". */
-	struct finding_wording of_namespace, of_objects; /* With and without logs and Secrets. */
+	const char *log;      /* Lines of a pod's log. A list has them at the end of `detail`. */
+	enum quotes quotes;
+	/* By what a reader may read: the words before they quoted more. An empty text: there are none. */
+	struct finding_words earlier[QUOTES_CLUSTER];
 };
 /* The addresses of all its texts, for an initializer. */
 #define FINDING_TEXTS(f)                                                                           \
 	&(f).where, &(f).text, &(f).advice, &(f).detail, &(f).cause, &(f).subject, &(f).part,      \
-		&(f).instance, &(f).machine, &(f).resource, &(f).workload, &(f).of_namespace.text, \
-		&(f).of_namespace.advice, &(f).of_namespace.detail, &(f).of_objects.text,          \
-		&(f).of_objects.advice, &(f).of_objects.detail
+		&(f).instance, &(f).machine, &(f).resource, &(f).workload, &(f).log,               \
+		&(f).earlier[0].text, &(f).earlier[0].advice, &(f).earlier[0].detail,              \
+		&(f).earlier[1].text, &(f).earlier[1].advice, &(f).earlier[1].detail
+
+/* Call it before the words get anything from such facts. Other readers keep the present words. */
+struct finding finding_quote(struct finding f, enum quotes quotes);
 
 /* Causes come before their effects. */
 struct findings {

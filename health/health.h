@@ -21,6 +21,8 @@ struct health_list {
 	/* The same choice among stored objects: a word that they have, or one "namespace/name". */
 	const char *word, *only;
 };
+const char *health_list_resource(struct arena *a,
+				 const struct health_list *list); /* "jobs.batch" */
 const char *health_list_version(const struct health_list *list);
 extern const struct health_list health_lists[];
 extern const size_t health_list_count;

@@ -8,7 +8,6 @@
 
 #include "api/machinery/timestamp.h"
 #include "base/cause/cause.h"
-#include "health/attribution.h"
 #include "health/process/coverage.h"
 #include "health/workloads/kubernetes_adapter.h"
 
@@ -19,12 +18,18 @@
 
 void judge_add(struct judge *j, struct finding f)
 {
+	struct finding *added;
+
 	f.is_effect |= j->finds_effects && f.level != FINDING_SKIPPED;
+	if (f.resource == NULL)
+		f.quotes = QUOTES_CLUSTER;
 	health_findings_add(j->a, &j->found, f);
-	judge_attribute(j, &j->found.items[j->found.count - 1]);
+	added = &j->found.items[j->found.count - 1];
+	if (check_rows[f.check].about != ABOUT_OBJECT && added->machine[0] != '\0' &&
+	    judge_find(j, "nodes", "", added->where) != NULL)
+		added->resource = "nodes";
 	if (f.level == FINDING_ERROR && !f.is_effect)
-		value_set(j->a, &j->blamed, j->found.items[j->found.count - 1].subject,
-			  value_bool(true));
+		value_set(j->a, &j->blamed, added->subject, value_bool(true));
 }
 
 struct explanation judge_explain_cause(const struct cause *cause)
@@ -32,15 +37,6 @@ struct explanation judge_explain_cause(const struct cause *cause)
 	if (cause == NULL)
 		return UNEXPLAINED;
 	return (struct explanation){ cause->text, cause->remedy };
-}
-
-struct finding judge_because(const struct judge *j, struct finding f, struct explanation why)
-{
-	if (why.text != NULL) {
-		f.text = arena_printf(j->a, "%s because %s", f.text, why.text);
-		f.advice = why.advice;
-	}
-	return f;
 }
 
 void judge_blame(struct judge *j, const char *kind, const char *name)
@@ -134,6 +130,18 @@ const struct value *judge_find_named(const struct value *list, const char *name)
 const struct value *judge_endpoints(const struct judge *j, const char *service, const char *state)
 {
 	return value_get(value_get(&j->endpoints, service), state);
+}
+
+/* An EndpointSlice may name any uid, also that of a pod in another namespace. */
+const struct value *judge_find_target(const struct judge *j, const char *service,
+				      const struct value *endpoint)
+{
+	const struct value *pod =
+		value_get_key(&j->pods, value_bytes(value_path(endpoint, "targetRef.uid")));
+
+	return bytes_eq(metadata_namespace_bytes(pod), BYTES(service, strcspn(service, "/")))
+		       ? pod
+		       : NULL;
 }
 
 const struct value *judge_event(const struct judge *j, const struct value *object)
@@ -243,6 +251,14 @@ static void keep_newest(struct judge *j, struct value *index, const char *key,
 		value_set(j->a, index, key, *event);
 }
 
+bool judge_is_foreign_event(const struct value *event)
+{
+	const struct bytes about = value_bytes(value_path(event, "involvedObject.namespace"));
+	const struct bytes own = metadata_namespace_bytes(event);
+
+	return about.len > 0 && own.len > 0 && !bytes_eq(about, own);
+}
+
 static void index_events(struct judge *j)
 {
 	VALUE_FOR(event, judge_list(j, "events")) {
@@ -252,7 +268,8 @@ static void index_events(struct judge *j)
 			strchr(judge_text(j, event, "involvedObject.fieldPath"), '{');
 		const char *probe = kubernetes_failed_probe(value_get_bytes(event, "message"));
 
-		if (uid[0] == '\0' || value_is(value_get(event, "type"), "Normal"))
+		if (uid[0] == '\0' || value_is(value_get(event, "type"), "Normal") ||
+		    judge_is_foreign_event(event))
 			continue;
 		keep_newest(j, &j->container_events,
 			    arena_printf(j->a, "%s %s %s", uid, container ?: "{}",
@@ -318,7 +335,7 @@ static void index_object(struct judge *j, const char *resource, const struct val
 			  arena_printf(j->a, "%s %s", resource, metadata_name(j->a, object)),
 			  *object);
 	if (owner != NULL && is_pod)
-		value_append(j->a, value_need_list(j->a, &j->owned, judge_text(j, owner, "uid")),
+		value_append(j->a, value_need_list(j->a, &j->owned, health_name_log(j->a, object)),
 			     *object);
 }
 
@@ -374,7 +391,6 @@ static void judge_objects(struct judge *j)
 	/* While writes are refused, no status is current. */
 	j->finds_effects = judge_has_error(j, "store");
 	judge_deletions(j);
-	judge_attribute_deletions(j);
 	judge_volumes(j);
 	judge_storage_use(j);
 	judge_copy_protection(j);
@@ -397,8 +413,7 @@ static void judge_objects(struct judge *j)
 		      "look for very large ones, and check the others with 'kubectl describe'");
 }
 
-static struct judge begin_judging(struct arena *a, const struct value *facts,
-				  struct judge_effort *effort)
+static struct judge begin_judging(struct arena *a, const struct value *facts)
 {
 	struct judge j = { .a = a, .facts = facts, .now_ms = judge_number(facts, "nowMs") };
 
@@ -406,25 +421,16 @@ static struct judge begin_judging(struct arena *a, const struct value *facts,
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	j.homes = j.addresses = j.running = j.last_words = value_object();
 	j.completions = j.certified = value_object();
-	j.effort = effort;
+	j.effort = ARENA_NEW(a, struct judge_effort);
 	j.effort->ns = BYTES("", 0);
 	j.effort->searches.shares = j.effort->comparisons.shares = value_object();
 	index_facts(&j);
 	return j;
 }
 
-struct findings judge_namespace_alone(struct arena *a, const struct value *facts,
-				      struct judge_effort *effort)
-{
-	struct judge j = begin_judging(a, facts, effort);
-
-	judge_objects(&j);
-	return j.found;
-}
-
 struct findings health_judge(struct arena *a, const struct value *facts)
 {
-	struct judge j = begin_judging(a, facts, ARENA_NEW(a, struct judge_effort));
+	struct judge j = begin_judging(a, facts);
 
 	judge_clocks(&j);
 	judge_store(&j);
@@ -445,7 +451,5 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	judge_node_services(&j);
 	judge_extensions(&j);
 	judge_objects(&j);
-	if (value_true(value_get(facts, "wantsWordings")))
-		judge_add_wordings(&j);
 	return j.found;
 }

@@ -11,9 +11,12 @@
 #include "health/examine/plan.h"
 #include "health/thresholds.h"
 
-/* Why something fails, as a clause that can follow "because". Both are NULL if that is not known. */
+/* Why something fails, as a clause that can follow "because". No text: that is not known. */
 struct explanation {
 	const char *text, *advice;
+	enum quotes quotes;
+	const struct explanation
+		*more; /* Continues the text, for those who may read it; or NULL. */
 };
 
 /* Work that is limited: see judge_may_search and judge_may_compare. */
@@ -22,8 +25,7 @@ struct judge_budget {
 	struct value shares; /* What each namespace has spent since the common part is used up. */
 };
 struct judge_effort {
-	struct bytes ns;                   /* Of the object that is judged. */
-	const struct judge_cursor *cursor; /* At that object; NULL: none is judged. */
+	struct bytes ns; /* Of the object that is judged. */
 	struct judge_budget searches, comparisons;
 	bool has_skipped_comparisons;
 };
@@ -40,7 +42,7 @@ struct judge {
 	struct value events;           /* The last warning of each object, by its uid. */
 	struct value container_events; /* The same by "UID {CONTAINER} TOPIC". */
 	struct value pods;             /* By their uids. */
-	struct value owned;            /* Lists of pods, by the uid of their controller. */
+	struct value owned;            /* Lists of pods, by "NAMESPACE/UID" of their controller. */
 	struct value names;            /* "RESOURCE NAMESPACE/NAME" -> object */
 	struct value ports; /* Names and "#NUMBER", for the Services that Ingresses have named. */
 	struct value protocols;  /* The results of such probes, by health_name_backend. */
@@ -87,15 +89,23 @@ void judge_events(struct judge *j);
 /* The further arguments are the format of the text. */
 #define EXPLAINED(j, advice, ...)                                                                  \
 	((struct explanation){ arena_printf((j)->a, __VA_ARGS__), advice })
+#define EXPLAINED_FROM(j, quotes, advice, ...)                                                     \
+	((struct explanation){ arena_printf((j)->a, __VA_ARGS__), advice, quotes })
 
 /* ---- findings (judge.c) ---- */
 
+/* Only administrators see a finding that names no object with judge_about. */
 void judge_add(struct judge *j, struct finding f);
 /* The further arguments are where, text, advice, detail and cause. */
 #define JUDGE(j, check, level, ...)                                                                \
 	judge_add(j, (struct finding){ CHECK_##check, FINDING_##level, __VA_ARGS__ })
 #define JUDGE_AS(j, check, level, ...)                                                             \
 	judge_add(j, (struct finding){ CHECK_##check, level, __VA_ARGS__ })
+/* The further arguments are text, advice, detail and cause. */
+#define JUDGE_ABOUT(j, list, object, check, level, ...)                                            \
+	judge_add(j, judge_about(j, list, object,                                                  \
+				 (struct finding){ CHECK_##check, FINDING_##level, NULL,           \
+						   __VA_ARGS__ }))
 void judge_blame(struct judge *j, const char *kind, const char *name);
 bool judge_is_blamed(const struct judge *j, const char *kind, const char *name);
 bool judge_has_error(const struct judge *j, const char *subject);
@@ -106,6 +116,25 @@ const char *judge_describe(const struct judge *j, const char *advice, const char
 #define JUDGE_SET_ASIDE_ADVICE                                                                     \
 	"change the object, or delete it if it holds no data, and report this bug of Tripod "      \
 	"with 'tripod support'"
+
+/* ---- the object of a finding, and what it quotes (judge_object.c) ---- */
+
+/*
+ * Sets `where`, `resource` and `workload`, so that those who may read the object get the finding.
+ * `list` is a name of health_lists, or any other resource with its group.
+ */
+struct finding judge_about(const struct judge *j, const char *list, const struct value *object,
+			   struct finding f);
+const char *judge_name_resource(const struct judge *j, const char *list); /* "jobs.batch" */
+/* For a finding about one object whose words come from another one. NULL quotes nothing. */
+enum quotes judge_rate_quote(const struct value *about, const struct value *quoted);
+/* Returns `f` with "because" and the cause after its text, and with that advice, if it is known. */
+struct finding judge_because(const struct judge *j, struct finding f, struct explanation why);
+/* Appends the text of `more`, which may be NULL, and takes its advice if it has one. */
+struct finding judge_continue(const struct judge *j, struct finding f,
+			      const struct explanation *more);
+const struct explanation *judge_remark(const struct judge *j,
+				       struct explanation remark); /* A copy. */
 
 /* ---- facts (judge.c) ---- */
 
@@ -124,6 +153,11 @@ bool judge_is_missing(const struct judge *j, const char *resource, const char *n
 const struct value *judge_find_named(const struct value *list, const char *name);
 /* `state`: "ready" or "unready". NULL: there are none. */
 const struct value *judge_endpoints(const struct judge *j, const char *service, const char *state);
+/* The pod of an endpoint of that Service ("shop/web"), or NULL. */
+const struct value *judge_find_target(const struct judge *j, const char *service,
+				      const struct value *endpoint);
+/* It is about an object of another namespace, whose readers may not read it. */
+bool judge_is_foreign_event(const struct value *event);
 const struct value *judge_event(const struct judge *j, const struct value *object);
 /* Like judge_container_event, but of any age and kind of object. */
 const struct value *judge_event_about(const struct judge *j, const struct value *object,
@@ -175,9 +209,9 @@ bool judge_may_compare(const struct judge *j, const struct value *rules);
 /* An object with a similar name in the namespace, or that name in another. NULL: there is none. */
 const struct value *judge_find_like(const struct judge *j, const char *resource, const char *ns,
 				    const char *name);
-/* The same as ", but shop/web does", to follow "does not exist"; or "". */
-const char *judge_mention_like(const struct judge *j, const char *resource, const char *ns,
-			       const char *name);
+/* The same as ", but shop/web does", to follow "does not exist"; or NULL. */
+const struct explanation *judge_mention_like(const struct judge *j, const char *resource,
+					     const char *ns, const char *name);
 /* "web has another value of the label app", for the object that nearly has the labels; or NULL. */
 const char *judge_name_near_labels(const struct judge *j, const struct value *wanted,
 				   const struct value *objects);
@@ -240,12 +274,10 @@ const char *judge_suspect_firewall(const struct judge *j, const struct value *ma
 				   const char *advice);
 
 struct explanation judge_explain_cause(const struct cause *cause); /* UNEXPLAINED for NULL. */
-/* Returns `f` with "because" and the cause after its text, and with that advice, if it is known. */
-struct finding judge_because(const struct judge *j, struct finding f, struct explanation why);
 /* Of a pod that no node fits, by the scheduler's message. (judge_scheduling.c) */
 struct explanation judge_explain_unscheduled(const struct judge *j, const struct value *pod,
 					     const char *message);
-/* Of a container that has ended. *ret_detail: its last words. (judge_containers.c) */
+/* Of a container that has ended. *ret_detail: its message, or "". (judge_containers.c) */
 struct explanation judge_explain_exit(const struct judge *j, const struct value *pod,
 				      const struct value *container, const char **ret_detail);
 /*
@@ -262,10 +294,13 @@ bool judge_container(struct judge *j, const struct value *pod, const struct valu
 void judge_report_pod(struct judge *j, const struct value *pod, struct finding f);
 /* A pod that uses the claim; NULL: none is known. (judge_volumes.c) */
 const struct value *judge_find_user(const struct judge *j, const struct value *claim);
+/* For `resource` of a finding at "NAMESPACE/CLAIM". NULL once the claim is gone, since its
+ * namespace may have other owners by then. */
+const char *judge_name_claims(const struct judge *j, const char *claim);
 bool judge_is_default_class(const struct value *class);
 /* The examined machine whose Node has this address, or NULL. (judge_addresses.c) */
 const struct value *judge_find_machine_at(const struct judge *j, const char *address);
-/* The last lines of its log, or "". (judge_containers.c) */
+/* For `log` of a finding: the last lines of its log, or "". (judge_containers.c) */
 const char *judge_last_words(const struct judge *j, const struct value *pod);
 void judge_index_logs(struct judge *j);
 

@@ -95,17 +95,21 @@ const struct value *judge_find_like(const struct judge *j, const char *resource,
 	return NULL;
 }
 
-const char *judge_mention_like(const struct judge *j, const char *resource, const char *ns,
-			       const char *name)
+const struct explanation *judge_mention_like(const struct judge *j, const char *resource,
+					     const char *ns, const char *name)
 {
 	const struct value *like = judge_find_like(j, resource, ns, name);
+	const enum quotes of_name =
+		strcmp(resource, "Secret") == 0 ? QUOTES_SECRETS : QUOTES_OBJECTS;
 
 	if (like == NULL)
-		return "";
+		return NULL;
 	if (bytes_eq_str(metadata_namespace_bytes(like), ns))
-		return arena_printf(j->a, ", but %s does", metadata_name(j->a, like));
-	return arena_printf(j->a, " in %s, but in the namespace %s", ns,
-			    metadata_namespace(j->a, like));
+		return judge_remark(j, EXPLAINED_FROM(j, of_name, NULL, ", but %s does",
+						      metadata_name(j->a, like)));
+	return judge_remark(j, EXPLAINED_FROM(j, QUOTES_CLUSTER, NULL,
+					      " in %s, but in the namespace %s", ns,
+					      metadata_namespace(j->a, like)));
 }
 
 /* NULL: none or several are missing. */

@@ -37,7 +37,6 @@ void judge_cursor_end(struct judge_cursor *c)
 		work_end(&work);
 	work->subject = NULL;
 	c->judge->effort->ns = BYTES("", 0);
-	c->judge->effort->cursor = NULL;
 }
 
 /* [fields: unchecked] */
@@ -63,7 +62,6 @@ const struct value *judge_cursor_next(struct judge_cursor *c)
 		if (is_set_aside(c))
 			continue;
 		c->judge->effort->ns = c->ns;
-		c->judge->effort->cursor = c;
 		c->work = (struct work){ "the health checks", describe_object, c };
 		work_begin(&c->work);
 		return object;

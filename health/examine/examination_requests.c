@@ -163,7 +163,7 @@ static void take_log(struct arena *a, const struct value *request, struct reques
 
 	if (e == NULL)
 		value_set_key(a, value_need_object(a, facts, "logs"),
-			      value_get_bytes(request, "uid"), value_copy_deep(a, &job->reply));
+			      value_get_bytes(request, "name"), value_copy_deep(a, &job->reply));
 }
 
 static void send_requests(const struct examination *x, const struct stage *stage,

@@ -76,6 +76,13 @@ const struct health_list health_lists[] = {
 };
 const size_t health_list_count = ARRAY_SIZE(health_lists);
 
+const char *health_list_resource(struct arena *a, const struct health_list *list)
+{
+	if (list->group[0] == '\0')
+		return list->resource;
+	return arena_printf(a, "%s.%s", list->resource, list->group);
+}
+
 const char *health_list_version(const struct health_list *list)
 {
 	return strcmp(list->group, "autoscaling") == 0 ? "v2" : "v1";

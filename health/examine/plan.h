@@ -54,9 +54,10 @@ struct value health_plan_trials(struct arena *a, const struct value *facts);
 /* "shop/tls" of each Secret that a judge wants to know. If they are too many, namespaces take turns. */
 struct value health_plan_secrets(struct arena *a, const struct value *facts);
 size_t health_secrets_max(const struct value *facts);
-/* The logs that may explain a pod, with the request's `path`, and the `uid` of the pod's controller or else its own. */
+/* The logs that may explain a pod, with the request's `path`, and their `name` in the fact `logs`. */
 struct value health_plan_logs(struct arena *a, const struct value *facts);
-const char *health_name_log(struct arena *a, const struct value *pod); /* That uid. */
+/* "NAMESPACE/UID", with the uid of the pod's controller or else its own. */
+const char *health_name_log(struct arena *a, const struct value *pod);
 /* Further lists, with `resource` and `path`, of which only metadata matter. Built-in ones have a `kind`. */
 struct value health_plan_deletions(struct arena *a, const struct value *facts);
 /* Those of the fact `longLists` again for each `namespace`, so that one team hides no other. */

@@ -378,7 +378,9 @@ const char *health_name_log(struct arena *a, const struct value *pod)
 {
 	const struct value *owner = metadata_controller(pod);
 
-	return owner != NULL ? value_get_cstr(a, owner, "uid") : metadata_uid(a, pod);
+	/* A pod may name any uid as its controller, also one of another namespace. */
+	return arena_printf(a, "%s/%s", metadata_namespace(a, pod),
+			    owner != NULL ? value_get_cstr(a, owner, "uid") : metadata_uid(a, pod));
 }
 
 struct log_plan {
@@ -400,12 +402,12 @@ static struct log_plan begin_log_plan(struct arena *a, const struct value *facts
 /* Returns whether the pod is to stand for those of its controller. */
 static bool choose_pod(struct arena *a, const struct value *pod, struct log_plan *plan)
 {
-	const char *uid = health_name_log(a, pod);
+	const char *name = health_name_log(a, pod);
 
-	if (value_get(&plan->owners, uid) != NULL ||
+	if (value_get(&plan->owners, name) != NULL ||
 	    value_get_key(&plan->silent, value_bytes(value_path(pod, "spec.nodeName"))) != NULL)
 		return false;
-	value_set(a, &plan->owners, uid, value_bool(true));
+	value_set(a, &plan->owners, name, value_bool(true));
 	return true;
 }
 
@@ -420,7 +422,7 @@ static void want_log(struct arena *a, const struct value *pod, const struct valu
 			    metadata_namespace(a, pod), metadata_name(a, pod),
 			    value_get_cstr(a, container, "name"), query, LOG_QUERY);
 	value_append(a, &plan->requests,
-		     OBJECT_OF(a, { "uid", value_str(health_name_log(a, pod)) },
+		     OBJECT_OF(a, { "name", value_str(health_name_log(a, pod)) },
 			       { "path", value_str(path) }));
 }
 

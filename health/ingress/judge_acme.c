@@ -12,6 +12,22 @@
 	"check that the name leads to port 80 of the nodes, or the domain's provider in the "      \
 	"setting acme"
 
+static const struct {
+	const char *kind, *list;
+} askers[] = { { "Ingress", "ingresses" },
+	       { "Gateway", "gateways" },
+	       { "HTTPRoute", "httproutes" },
+	       { "GRPCRoute", "grpcroutes" },
+	       { "TLSRoute", "tlsroutes" } };
+
+static const char *find_resource(const struct judge *j, const char *kind)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(askers); i++)
+		if (strcmp(askers[i].kind, kind) == 0)
+			return judge_name_resource(j, askers[i].list);
+	return NULL;
+}
+
 static struct value read_status(const struct judge *j)
 {
 	const struct value *map = value_at(judge_list(j, "acme"), 0),
@@ -90,16 +106,14 @@ static void judge_askers(struct judge *j, const char *resource)
 		const char *message = judge_text(j, event, "message");
 
 		if (event != NULL && (judge_list(j, "acme") == NULL || has_failed_host(j, object)))
-			JUDGE(j, CertificateNotIssued, WARNING, health_name_object(j->a, object),
-			      "the order of a certificate for one of its hosts has failed", ADVICE,
-			      message, message, .part = "order", .is_effect = true);
+			JUDGE_ABOUT(j, resource, object, CertificateNotIssued, WARNING,
+				    "the order of a certificate for one of its hosts has failed",
+				    ADVICE, message, message, .part = "order", .is_effect = true);
 	}
 }
 
 void judge_acme(struct judge *j)
 {
-	static const char *const askers[] = { "ingresses", "gateways", "httproutes", "grpcroutes",
-					      "tlsroutes" };
 	const struct value status = read_status(j), *names = value_get(&status, "names"),
 			   *refused = value_get(&status, "refused");
 
@@ -119,8 +133,9 @@ void judge_acme(struct judge *j)
 
 		JUDGE(j, CertificateNotIssued, WARNING, object,
 		      arena_printf(j->a, "a host of the %s gets no certificate", kind),
-		      "change the host or the setting acme", why, why);
+		      "change the host or the setting acme", why, why,
+		      .resource = find_resource(j, kind), .quotes = QUOTES_CLUSTER);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(askers); i++)
-		judge_askers(j, askers[i]);
+		judge_askers(j, askers[i].list);
 }

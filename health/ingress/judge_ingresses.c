@@ -19,7 +19,7 @@
 static void report_ingress(struct judge *j, const struct value *ingress, struct finding f)
 {
 	f.level = FINDING_WARNING;
-	f.where = health_name_object(j->a, ingress);
+	f = judge_about(j, "ingresses", ingress, f);
 	f.advice = judge_describe(j, f.advice, "ingress", ingress);
 	if (f.check == CHECK_IngressWithoutBackend)
 		judge_blame(j, "ingresses", f.where);
@@ -100,12 +100,13 @@ static void judge_backend(struct judge *j, const struct value *ingress,
 	const struct value *service = judge_find(j, "services", ns, name);
 	const bool is_external = value_is(value_path(service, "spec.type"), "ExternalName");
 	struct finding f = { CHECK_IngressWithoutBackend, .advice = "correct the backend" };
+	const struct explanation *like = NULL;
 
 	if (backend == NULL || judge_list(j, "services") == NULL || (is_external && !is_ours))
 		return;
 	if (service == NULL) {
-		state = arena_printf(j->a, "does not exist%s",
-				     judge_mention_like(j, "services", ns, name));
+		state = "does not exist";
+		like = judge_mention_like(j, "services", ns, name);
 	} else if (is_external) {
 		state = "has the type ExternalName, which this Ingress does not support";
 	} else if (!has_backend_port(j, index_ports(j, full, service), backend)) {
@@ -125,7 +126,7 @@ static void judge_backend(struct judge *j, const struct value *ingress,
 		return;
 	}
 	f.text = arena_printf(j->a, "the Service %s %s", name, state);
-	report_ingress(j, ingress, f);
+	report_ingress(j, ingress, judge_continue(j, f, like));
 }
 
 /* `owners` has the first Ingress for each class, host and path. */
@@ -147,6 +148,8 @@ static void judge_rivalry(struct judge *j, const struct value *ingress, const st
 	} else if (strcmp(owner, name) != 0) {
 		f.text = arena_printf(
 			j->a, "%s has the same host and path, and only the older is served", owner);
+		f.quotes = judge_rate_quote(
+			ingress, value_get(&j->names, arena_printf(j->a, "ingresses %s", owner)));
 		report_ingress(j, ingress, f);
 	}
 }
@@ -215,7 +218,8 @@ static void judge_validity(struct judge *j, const struct value *ingress, const c
 	const enum finding_level level = health_rate_certificate(
 		ends_s - j->now_ms / 1000, ends_s - judge_number(cert, "beginsS"));
 	struct finding f = { CHECK_IngressCertificateEnds,
-			     .advice = "replace it, or repair what should renew it" };
+			     .advice = "replace it, or repair what should renew it",
+			     .quotes = QUOTES_SECRETS };
 
 	if (level == FINDING_OK)
 		return;
@@ -259,7 +263,8 @@ static void judge_tls(struct judge *j, const struct value *ingress, const struct
 					judge_text(j, tls, "secretName"));
 	const struct value *secret = value_get(value_get(j->facts, "secrets"), name),
 			   *cert = value_get(secret, "certificate");
-	struct finding f = { CHECK_IngressCertificateWrong };
+	struct finding f = { CHECK_IngressCertificateWrong, .quotes = QUOTES_SECRETS };
+	const struct explanation *like = NULL;
 	const char *state = NULL;
 
 	if (secret == NULL)
@@ -267,10 +272,10 @@ static void judge_tls(struct judge *j, const struct value *ingress, const struct
 	if (value_true(value_get(secret, "missing"))) {
 		if (is_left_to_acme(j, tls, are_rules_of_acme))
 			return;
-		state = arena_printf(j->a, "does not exist%s",
-				     judge_mention_like(j, "Secret",
-							metadata_namespace(j->a, ingress),
-							judge_text(j, tls, "secretName")));
+		f.quotes = QUOTES_OBJECTS; /* Events also tell that it is missing. */
+		state = "does not exist";
+		like = judge_mention_like(j, "Secret", metadata_namespace(j->a, ingress),
+					  judge_text(j, tls, "secretName"));
 		f.advice = "create it in the namespace of the Ingress, or repair what should issue "
 			   "it; until then clients get a self-signed certificate";
 	} else if (cert == NULL || !value_true(value_get(secret, "hasKey"))) {
@@ -289,7 +294,7 @@ static void judge_tls(struct judge *j, const struct value *ingress, const struct
 	if (state == NULL)
 		return;
 	f.text = arena_printf(j->a, "the TLS Secret %s %s", name, state);
-	report_ingress(j, ingress, f);
+	report_ingress(j, ingress, judge_continue(j, f, like));
 }
 
 /* ---- the whole Ingress ---- */
@@ -300,10 +305,11 @@ static void judge_guards(struct judge *j, const struct value *ingress)
 	const char *name = health_name_object(j->a, ingress);
 
 	if (guard.len > 0)
-		JUDGE(j, IngressUnguarded, WARNING, name,
-		      "it answers 503 because of an annotation of another controller",
-		      "replace it with supported annotations, or set " INGRESS_GUARDS "=ignore",
-		      arena_text(j->a, guard), name);
+		JUDGE_ABOUT(j, "ingresses", ingress, IngressUnguarded, WARNING,
+			    "it answers 503 because of an annotation of another controller",
+			    "replace it with supported annotations, or set " INGRESS_GUARDS
+			    "=ignore",
+			    arena_text(j->a, guard), name);
 }
 
 /* For one without an address. Other controllers need not publish theirs. */
@@ -424,27 +430,25 @@ static void judge_gateway(struct judge *j, const struct value *gateway)
 		advice = "correct gatewayClassName, or run 'tripod settings set gatewayAPI true'";
 	}
 	if (refusal != NULL)
-		JUDGE(j, GatewayUnserved, WARNING, health_name_object(j->a, gateway), text,
-		      judge_describe(j, advice, "gateway", gateway),
-		      judge_text(j, refusal, "message"), judge_text(j, refusal, "message"));
+		JUDGE_ABOUT(j, "gateways", gateway, GatewayUnserved, WARNING, text,
+			    judge_describe(j, advice, "gateway", gateway),
+			    judge_text(j, refusal, "message"), judge_text(j, refusal, "message"));
 }
 
-static void report_route(struct judge *j, const struct value *route, const char *text,
-			 const char *detail)
+static void report_route(struct judge *j, const char *resource, const struct value *route,
+			 const char *text, const char *detail)
 {
-	const char *resource = j->effort->cursor->list->resource;
-
 	/* Routes of different kinds may have one name. */
-	JUDGE(j, RouteRefused, WARNING, health_name_object(j->a, route), text,
-	      judge_describe(j,
-			     "correct its parentRefs, hostnames or backends, the Gateway's "
-			     "allowedRoutes, or add a ReferenceGrant",
-			     resource, route),
-	      detail, arena_printf(j->a, "%s %s", resource, detail));
+	JUDGE_ABOUT(j, resource, route, RouteRefused, WARNING, text,
+		    judge_describe(j,
+				   "correct its parentRefs, hostnames or backends, the Gateway's "
+				   "allowedRoutes, or add a ReferenceGrant",
+				   resource, route),
+		    detail, arena_printf(j->a, "%s %s", resource, detail));
 }
 
 /* The route's owner must not learn whether a Gateway of another namespace exists. */
-static void judge_parents(struct judge *j, const struct value *route)
+static void judge_parents(struct judge *j, const char *resource, const struct value *route)
 {
 	const struct value *parents = value_path(route, "spec.parentRefs");
 	const char *ns = metadata_namespace(j->a, route);
@@ -459,24 +463,24 @@ static void judge_parents(struct judge *j, const struct value *route)
 		if (!value_empty(home) && !value_is(home, ns))
 			has_foreign = true;
 		else if (judge_is_missing(j, "gateways", ns, name))
-			report_route(j, route,
+			report_route(j, resource, route,
 				     arena_printf(j->a, "the route's Gateway %s/%s does not exist",
 						  ns, name),
 				     "");
 	}
 	if (has_foreign && value_count(value_path(route, "status.parents")) < value_count(parents))
-		report_route(j, route, "a parent of the route has neither accepted nor refused it",
-			     "");
+		report_route(j, resource, route,
+			     "a parent of the route has neither accepted nor refused it", "");
 }
 
-static void judge_route(struct judge *j, const struct value *route)
+static void judge_route(struct judge *j, const char *resource, const struct value *route)
 {
-	judge_parents(j, route);
+	judge_parents(j, resource, route);
 	VALUE_FOR(parent, value_path(route, "status.parents")) {
 		const struct value *refusal = find_refusal(parent);
 
 		if (refusal != NULL)
-			report_route(j, route,
+			report_route(j, resource, route,
 				     arena_printf(j->a, "the route is not served as written: %s",
 						  judge_text(j, refusal, "reason")),
 				     judge_text(j, refusal, "message"));
@@ -499,5 +503,5 @@ void judge_ingresses(struct judge *j)
 	for (size_t i = 0; i < ARRAY_SIZE(routes); i++)
 		JUDGE_FOR(route, j, routes[i])
 			if (judge_is_settled(j, route))
-				judge_route(j, route);
+				judge_route(j, routes[i], route);
 }

@@ -143,30 +143,32 @@ static bool serves_only_root(const struct judge *j, const struct value *ingress)
 }
 
 /* The proxy has no search domains. */
-static bool has_short_login_url(const struct judge *j, const struct value *ingress)
+static const struct value *find_short_login_service(const struct judge *j,
+						    const struct value *ingress)
 {
 	char *url = value_cstr(j->a, metadata_annotation(ingress, INGRESS_ANNOTATIONS "auth-url"));
 	char *rest = strstr(url, "://");
 	const char *service;
 
 	if (rest == NULL)
-		return false;
+		return NULL;
 	rest += strlen("://");
 	rest[strcspn(rest, ":/?")] = '\0';
 	service = strsep(&rest, ".");
-	return judge_find(j, "services", rest ?: metadata_namespace(j->a, ingress), service) !=
-	       NULL;
+	return judge_find(j, "services", rest ?: metadata_namespace(j->a, ingress), service);
 }
 
 void judge_routing(struct judge *j, const struct value *ingress)
 {
 	struct explanation why = explain_rules(j, ingress);
+	const struct value *login = why.text == NULL ? find_short_login_service(j, ingress) : NULL;
 
-	if (why.text == NULL && has_short_login_url(j, ingress))
+	if (login != NULL)
 		why = (struct explanation){
 			"its auth-url has the short name of a Service, which the proxy cannot "
 			"resolve",
-			"write it as NAME.NAMESPACE.svc with the cluster's domain"
+			"write it as NAME.NAMESPACE.svc with the cluster's domain",
+			judge_rate_quote(ingress, login)
 		};
 	if (why.text == NULL && serves_only_root(j, ingress))
 		why = (struct explanation){
@@ -174,8 +176,9 @@ void judge_routing(struct judge *j, const struct value *ingress)
 			"set pathType to Prefix"
 		};
 	if (why.text != NULL)
-		JUDGE(j, IngressMisroutes, WARNING, health_name_object(j->a, ingress), why.text,
-		      judge_describe(j, why.advice, "ingress", ingress));
+		JUDGE_ABOUT(j, "ingresses", ingress, IngressMisroutes, WARNING, why.text,
+			    judge_describe(j, why.advice, "ingress", ingress),
+			    .quotes = why.quotes);
 }
 
 /* ---- answers ---- */
@@ -263,11 +266,12 @@ static void judge_answers(struct judge *j, const char *resource)
 		const struct answer *a = find_answer(j, object, value_get(traffic, name));
 
 		if (a != NULL && judge_is_settled(j, object))
-			JUDGE(j, RequestsFail, WARNING, name,
-			      arena_printf(j->a, "most requests of the last five minutes got %s",
-					   a->code),
-			      judge_describe(j, a->advice, resource, object),
-			      .is_effect = judge_is_blamed(j, resource, name));
+			JUDGE_ABOUT(j, resource, object, RequestsFail, WARNING,
+				    arena_printf(j->a,
+						 "most requests of the last five minutes got %s",
+						 a->code),
+				    judge_describe(j, a->advice, resource, object),
+				    .is_effect = judge_is_blamed(j, resource, name));
 	}
 }
 

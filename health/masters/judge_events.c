@@ -5,7 +5,7 @@
  * cause, so only a recent one counts.
  * [fields: unchecked]
  */
-#include "health/attribution.h"
+#include "health/judge.h"
 
 #define RECENT_MS   (INT64_C(10) * 60000)
 #define REPEATS_MIN 3
@@ -137,13 +137,14 @@ static void judge_condition(struct judge *j, const struct value *trouble)
 	if (!value_empty(value_get(trouble, "lastTransitionTime")) &&
 	    !judge_is_old(j, trouble, "lastTransitionTime"))
 		return;
-	JUDGE(j, ObjectNotReady, WARNING, health_name_object(j->a, trouble),
-	      arena_printf(j->a, "this object of %s has the condition %s=%s", resource,
-			   judge_text(j, trouble, "type"), judge_text(j, trouble, "status")),
-	      judge_describe(j, "remove the cause that its operator names", resource, trouble),
-	      arena_printf(j->a, "%s: %s", judge_text(j, trouble, "reason"),
-			   judge_text(j, trouble, "message")),
-	      judge_text(j, trouble, "message"), .part = resource);
+	JUDGE_ABOUT(
+		j, resource, trouble, ObjectNotReady, WARNING,
+		arena_printf(j->a, "this object of %s has the condition %s=%s", resource,
+			     judge_text(j, trouble, "type"), judge_text(j, trouble, "status")),
+		judge_describe(j, "remove the cause that its operator names", resource, trouble),
+		arena_printf(j->a, "%s: %s", judge_text(j, trouble, "reason"),
+			     judge_text(j, trouble, "message")),
+		judge_text(j, trouble, "message"), .part = resource);
 }
 
 void judge_events(struct judge *j)
@@ -171,6 +172,8 @@ void judge_events(struct judge *j)
 		      arena_printf(j->a, "the %s has had the warning %s in the last ten minutes",
 				   kind, judge_text(j, event, "reason")),
 		      "unless that has passed, correct the object; see 'kubectl get events -A'",
-		      judge_text(j, event, "message"), .resource = find_resource(j, event));
+		      judge_text(j, event, "message"), .resource = find_resource(j, event),
+		      .quotes = ns[0] == '\0' || judge_is_foreign_event(event) ? QUOTES_CLUSTER
+									       : QUOTES_OBJECTS);
 	}
 }

@@ -167,7 +167,7 @@ static void judge_conversion(struct judge *j, const struct value *crd)
 		return;
 	f.text = arena_printf(j->a, "%s, so its objects cannot be read in all versions", f.text);
 	f.advice = judge_describe(j, f.advice, "crd", crd);
-	judge_add(j, f);
+	judge_add(j, judge_about(j, "customresourcedefinitions", crd, f));
 }
 
 static void judge_definition(struct judge *j, const struct value *crd)
@@ -175,11 +175,12 @@ static void judge_definition(struct judge *j, const struct value *crd)
 	const struct value *names = condition_find(value_get(crd, "status"), "NamesAccepted");
 
 	if (value_is(value_get(names, "status"), "False"))
-		JUDGE(j, DefinitionUnserved, WARNING, metadata_name(j->a, crd),
-		      "another definition has one of its names, so it is not served as written",
-		      judge_describe(j, "change one of them; deleting one deletes its objects",
-				     "crd", crd),
-		      judge_text(j, names, "message"));
+		JUDGE_ABOUT(
+			j, "customresourcedefinitions", crd, DefinitionUnserved, WARNING,
+			"another definition has one of its names, so it is not served as written",
+			judge_describe(j, "change one of them; deleting one deletes its objects",
+				       "crd", crd),
+			judge_text(j, names, "message"));
 	if (value_is(value_path(crd, "spec.conversion.strategy"), "Webhook") &&
 	    value_count(value_path(crd, "spec.versions")) > 1)
 		judge_conversion(j, crd);
@@ -203,7 +204,7 @@ static void judge_api_service(struct judge *j, const struct value *api)
 	f.text = arena_printf(j->a, "%s, so discovery fails and namespaces cannot be deleted",
 			      f.text);
 	f.advice = judge_describe(j, f.advice, "apiservice", api);
-	judge_add(j, f);
+	judge_add(j, judge_about(j, "apiservices", api, f));
 }
 
 void judge_extensions(struct judge *j)
@@ -237,11 +238,12 @@ static void judge_namespace(struct judge *j, const struct value *ns)
 		finalizers = value_path(ns, "spec.finalizers");
 	if (detail[0] == '\0')
 		detail = health_join_names(j->a, finalizers);
-	JUDGE(j, NamespaceStuck, WARNING, metadata_name(j->a, ns), "is stuck in Terminating",
-	      "if you need its data, first run 'tripod undo' for the namespace; then start the "
-	      "controller of the remaining finalizers; if it was uninstalled, remove them with "
-	      "'kubectl edit'",
-	      detail, detail, .is_effect = judge_has_error(j, "APIService"));
+	JUDGE_ABOUT(
+		j, "namespaces", ns, NamespaceStuck, WARNING, "is stuck in Terminating",
+		"if you need its data, first run 'tripod undo' for the namespace; then start the "
+		"controller of the remaining finalizers; if it was uninstalled, remove them with "
+		"'kubectl edit'",
+		detail, detail, .is_effect = judge_has_error(j, "APIService"));
 }
 
 static struct explanation explain_finalizer(const struct judge *j, const char *resource,
@@ -281,7 +283,7 @@ static void judge_finalizers(struct judge *j, const char *resource, const struct
 
 	if (value_empty(finalizers) || !judge_is_old(j, object, "metadata.deletionTimestamp"))
 		return;
-	f.where = health_name_object(j->a, object);
+	f = judge_about(j, resource, object, f);
 	f.text = arena_printf(j->a, "the deletion of %s waits for %s", resource,
 			      health_join_names(j->a, finalizers));
 	f.is_effect = judge_is_blamed(j, "namespace", metadata_namespace(j->a, object)) ||

@@ -185,7 +185,8 @@ const struct value *judge_find_machine_at(const struct judge *j, const char *add
 	return NULL;
 }
 
-static void judge_pool_address(struct judge *j, const char *name, const struct value *address)
+static void judge_pool_address(struct judge *j, const struct value *service,
+			       const struct value *address)
 {
 	const char *text = value_cstr(j->a, address);
 	const struct value strangers = list_strangers(j, text),
@@ -194,29 +195,35 @@ static void judge_pool_address(struct judge *j, const char *name, const struct v
 		judge_list(j, "bgppeers") != NULL && value_empty(judge_list(j, "bgppeers"));
 
 	if (!may_any_announce(j))
-		JUDGE(j, BalancerUnreachable, WARNING, name,
-		      "no node announces its address, since all are excluded from load balancers",
-		      "remove the label node.kubernetes.io/exclude-from-external-load-balancers");
+		JUDGE_ABOUT(
+			j, "services", service, BalancerUnreachable, WARNING,
+			"no node announces its address, since all are excluded from load balancers",
+			"remove the label node.kubernetes.io/exclude-from-external-load-balancers");
 	else if (owner != NULL)
-		JUDGE(j, BalancerUnreachable, WARNING, name,
-		      arena_printf(j->a, "the LoadBalancer's address %s is that of the node %s",
-				   text, judge_text(j, owner, "name")),
-		      "give the LoadBalancerPool only addresses that no machine has");
+		JUDGE_ABOUT(j, "services", service, BalancerUnreachable, WARNING,
+			    arena_printf(j->a,
+					 "the LoadBalancer's address %s is that of the node %s",
+					 text, judge_text(j, owner, "name")),
+			    "give the LoadBalancerPool only addresses that no machine has");
 	else if (strangers.len > (are_all_examined(j) ? 0u : 1u))
-		JUDGE(j, BalancerUnreachable, WARNING, name,
-		      arena_printf(j->a, "another host also has the LoadBalancer's address %s",
-				   text),
-		      "take the address out of the LoadBalancerPool, or out of that host and DHCP",
-		      health_join_names(j->a, &strangers));
+		JUDGE_ABOUT(j, "services", service, BalancerUnreachable, WARNING,
+			    arena_printf(j->a,
+					 "another host also has the LoadBalancer's address %s",
+					 text),
+			    "take the address out of the LoadBalancerPool, or out of that host and "
+			    "DHCP",
+			    health_join_names(j->a, &strangers), .quotes = QUOTES_CLUSTER);
 	else if (uses_arp && are_all_examined(j) && !is_on_a_link(j, address))
-		JUDGE(j, BalancerUnreachable, WARNING, name,
-		      arena_printf(j->a,
-				   "the LoadBalancer's address %s is outside the nodes' subnet, "
-				   "where no client asks for it by ARP",
-				   text),
-		      "give the LoadBalancerPool free addresses of the nodes' subnet, add a "
-		      "BGPPeer, "
-		      "or let the router send the pool to that link");
+		JUDGE_ABOUT(
+			j, "services", service, BalancerUnreachable, WARNING,
+			arena_printf(j->a,
+				     "the LoadBalancer's address %s is outside the nodes' subnet, "
+				     "where no client asks for it by ARP",
+				     text),
+			"give the LoadBalancerPool free addresses of the nodes' subnet, add a "
+			"BGPPeer, "
+			"or let the router send the pool to that link",
+			.quotes = QUOTES_CLUSTER);
 }
 
 static struct explanation explain_no_address(const struct judge *j, const struct value *service)
@@ -240,21 +247,20 @@ void judge_balancers(struct judge *j)
 {
 	JUDGE_FOR(service, j, "services") {
 		const struct value *entries = value_path(service, "status.loadBalancer.ingress");
-		const char *name;
 
 		if (!value_is(value_path(service, "spec.type"), "LoadBalancer") ||
 		    !judge_is_settled(j, service))
 			continue;
-		name = health_name_object(j->a, service);
 		if (value_empty(entries)) {
 			const struct explanation why = explain_no_address(j, service);
 
-			JUDGE(j, BalancerWithoutAddress, WARNING, name,
-			      arena_printf(j->a, "the LoadBalancer has no address%s", why.text),
-			      why.advice, judge_text(j, judge_event(j, service), "message"));
+			JUDGE_ABOUT(
+				j, "services", service, BalancerWithoutAddress, WARNING,
+				arena_printf(j->a, "the LoadBalancer has no address%s", why.text),
+				why.advice, judge_text(j, judge_event(j, service), "message"));
 		}
 		VALUE_FOR(entry, entries)
 			if (health_is_announced(service, entry))
-				judge_pool_address(j, name, value_get(entry, "ip"));
+				judge_pool_address(j, service, value_get(entry, "ip"));
 	}
 }

@@ -62,9 +62,10 @@ static struct explanation explain_route(const struct attempt *t, const struct ip
 		if (judge_is_virtual_device(value_get_bytes(route, "device")) &&
 		    !value_same_text(route, t->machine, "device") &&
 		    cidr_parse(value_get_bytes(route, "to"), &network) && cidr_has(&network, ip))
-			return EXPLAINED(t->j, "give that bridge another network",
-					 "its node routes the server's address to the bridge %s",
-					 judge_text(t->j, route, "device"));
+			return EXPLAINED_FROM(
+				t->j, QUOTES_CLUSTER, "give that bridge another network",
+				"its node routes the server's address to the bridge %s",
+				judge_text(t->j, route, "device"));
 	return UNEXPLAINED;
 }
 
@@ -79,15 +80,17 @@ static struct explanation explain_node_port(const struct attempt *t, const struc
 		if (value_empty(value_get(machine, "filters")) ||
 		    judge_find_egress_policy(j, t->pod) != NULL)
 			return UNEXPLAINED;
-		return EXPLAINED(j, judge_suspect_firewall(j, machine, "open the port for pods"),
-				 "port %lld of %s is open, but behind that node's firewall",
-				 t->port, name);
+		return EXPLAINED_FROM(j, QUOTES_CLUSTER,
+				      judge_suspect_firewall(j, machine, "open the port for pods"),
+				      "port %lld of %s is open, but behind that node's firewall",
+				      t->port, name);
 	}
 	VALUE_FOR(s, sockets)
 		if (value_is(value_get(s, "kind"), "TCP") && judge_number(s, "port") == t->port)
-			return EXPLAINED(j, "let it listen on the node's address",
-					 "the server at port %lld of %s listens only on localhost",
-					 t->port, name);
+			return EXPLAINED_FROM(
+				j, QUOTES_CLUSTER, "let it listen on the node's address",
+				"the server at port %lld of %s listens only on localhost", t->port,
+				name);
 	return UNEXPLAINED;
 }
 
@@ -103,8 +106,11 @@ static struct explanation explain_address(const struct attempt *t, const struct 
 
 	if (ip_is_loopback(ip) || t->port == DNS_PORT)
 		return UNEXPLAINED;
-	if (service != NULL)
-		return explain_service(t, service);
+	if (service != NULL) {
+		why = explain_service(t, service);
+		why.quotes = max(why.quotes, judge_rate_quote(t->pod, service));
+		return why;
+	}
 	/* The peers of a pod that has just ended still try its address. */
 	if (server == NULL && judge_name_cluster_range(j, t->machine, &address) != NULL)
 		return UNEXPLAINED;

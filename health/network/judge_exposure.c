@@ -8,16 +8,16 @@
 
 #define COMPARED_MAX 16 /* Addresses, and ports, of a Service. */
 
-static void report_shadow(struct judge *j, const struct value *object, const char *field,
-			  const struct value *machine, long long port)
+static void report_shadow(struct judge *j, const char *list, const struct value *object,
+			  const char *field, const struct value *machine, long long port)
 {
-	JUDGE(j, PortShadowed, WARNING, health_name_object(j->a, object),
-	      arena_printf(j->a, "its %s takes port %lld of %s away from %s", field, port,
-			   judge_text(j, machine, "name"),
-			   port == judge_number(machine, "ingressPort")
-				   ? "the Ingress"
-				   : "a program of the machine"),
-	      "choose another port or address");
+	JUDGE_ABOUT(j, list, object, PortShadowed, WARNING,
+		    arena_printf(j->a, "its %s takes port %lld of %s away from %s", field, port,
+				 judge_text(j, machine, "name"),
+				 port == judge_number(machine, "ingressPort")
+					 ? "the Ingress"
+					 : "a program of the machine"),
+		    "choose another port or address", .quotes = QUOTES_CLUSTER);
 }
 
 /* Elsewhere, a router may well send it to a node. */
@@ -54,12 +54,14 @@ static void judge_external_address(struct judge *j, const struct value *service,
 
 	if (value_empty(value_path(service, "status.loadBalancer.ingress")) &&
 	    is_unowned_on_link(j, address))
-		JUDGE(j, BalancerUnreachable, WARNING, name,
-		      arena_printf(
-			      j->a,
-			      "no node has its external IP %s, and nodes do not announce those",
-			      address),
-		      "use the address of a node, or a LoadBalancer with a pool");
+		JUDGE_ABOUT(
+			j, "services", service, BalancerUnreachable, WARNING,
+			arena_printf(
+				j->a,
+				"no node has its external IP %s, and nodes do not announce those",
+				address),
+			"use the address of a node, or a LoadBalancer with a pool",
+			.quotes = QUOTES_CLUSTER);
 	for (size_t i = 0; i < value_item_count(ports) && i < COMPARED_MAX; i++) {
 		const char *protocol = judge_text(j, value_item(ports, i), "protocol");
 		const long long port = judge_number(value_item(ports, i), "port");
@@ -67,15 +69,16 @@ static void judge_external_address(struct judge *j, const struct value *service,
 			   *owner = value_get_cstr(j->a, owners, key);
 
 		if (owner[0] != '\0' && strcmp(owner, name) != 0)
-			JUDGE(j, PortShadowed, WARNING, name,
-			      arena_printf(
-				      j->a,
-				      "the Service %s also has port %lld of the external IP %s",
-				      owner, port, address),
-			      "choose another port or address");
+			JUDGE_ABOUT(
+				j, "services", service, PortShadowed, WARNING,
+				arena_printf(
+					j->a,
+					"the Service %s also has port %lld of the external IP %s",
+					owner, port, address),
+				"choose another port or address", .quotes = QUOTES_CLUSTER);
 		else if (judge_listens(value_get(machine, "sockets"), protocol, port) &&
 			 !value_true(value_path(judge_find_backend(j, name), "spec.hostNetwork")))
-			report_shadow(j, service, "external IP", machine, port);
+			report_shadow(j, "services", service, "external IP", machine, port);
 		value_set_str(j->a, owners, key, name);
 	}
 }
@@ -95,7 +98,7 @@ static void judge_host_ports(struct judge *j, const struct value *pod)
 			if (number != 0 && value_empty(value_get(port, "hostIP")) &&
 			    judge_listens(value_get(machine, "sockets"),
 					  judge_text(j, port, "protocol"), number))
-				report_shadow(j, pod, "hostPort", machine, number);
+				report_shadow(j, "pods", pod, "hostPort", machine, number);
 		}
 }
 

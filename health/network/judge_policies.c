@@ -325,19 +325,21 @@ struct explanation judge_explain_dropped(const struct judge *j, const struct val
 		target = arena_printf(j->a, "port %lld of %s", (long long)port, target);
 	policy = find_denial(j, client, true, to, port);
 	if (policy != NULL)
-		return EXPLAINED(j,
-				 "unless that is intended, add an egress rule; for a Service it "
-				 "must name the pods and their targetPort",
-				 "the NetworkPolicy %s does not let it connect to %s",
-				 health_name_object(j->a, policy), target);
+		return EXPLAINED_FROM(
+			j, judge_rate_quote(client, server),
+			"unless that is intended, add an egress rule; for a Service it "
+			"must name the pods and their targetPort",
+			"the NetworkPolicy %s does not let it connect to %s",
+			health_name_object(j->a, policy), target);
 	policy = find_denial(j, server, false, from, port);
 	if (policy == NULL)
 		return UNEXPLAINED;
-	return EXPLAINED(j,
-			 "unless that is intended, add an ingress rule; another namespace needs a "
-			 "namespaceSelector, and hostNetwork an ipBlock",
-			 "the NetworkPolicy %s does not admit it to %s",
-			 health_name_object(j->a, policy), target);
+	return EXPLAINED_FROM(
+		j, judge_rate_quote(client, server),
+		"unless that is intended, add an ingress rule; another namespace needs a "
+		"namespaceSelector, and hostNetwork an ipBlock",
+		"the NetworkPolicy %s does not admit it to %s", health_name_object(j->a, policy),
+		target);
 }
 
 /* ---- selectors ---- */
@@ -360,12 +362,13 @@ static bool judge_namespace_label(struct judge *j, const struct value *policy,
 	VALUE_FOR(ns, judge_list(j, "namespaces"))
 		if (judge_has_labels(labels, metadata_labels(ns)))
 			return false;
-	JUDGE(j, PolicyAdmitsNothing, WARNING, health_name_object(j->a, policy),
-	      arena_printf(j->a,
-			   "a rule of the NetworkPolicy matches nothing, since the namespace %s "
-			   "lacks the label %.*s",
-			   name, BYTES_ARGS(member_key(label))),
-	      "select it by the label " NAME_LABEL);
+	JUDGE_ABOUT(
+		j, "networkpolicies", policy, PolicyAdmitsNothing, WARNING,
+		arena_printf(j->a,
+			     "a rule of the NetworkPolicy matches nothing, since the namespace %s "
+			     "lacks the label %.*s",
+			     name, BYTES_ARGS(member_key(label))),
+		"select it by the label " NAME_LABEL, .quotes = QUOTES_CLUSTER);
 	return true;
 }
 
@@ -389,9 +392,9 @@ static void judge_selectors(struct judge *j, const struct value *policy)
 		return;
 	near = judge_name_near_labels(j, labels, judge_list_in(j, "pods", ns));
 	if (near != NULL)
-		JUDGE(j, PolicyAdmitsNothing, WARNING, health_name_object(j->a, policy),
-		      arena_printf(j->a, "the NetworkPolicy applies to no pod: %s", near),
-		      "correct its podSelector");
+		JUDGE_ABOUT(j, "networkpolicies", policy, PolicyAdmitsNothing, WARNING,
+			    arena_printf(j->a, "the NetworkPolicy applies to no pod: %s", near),
+			    "correct its podSelector");
 }
 
 void judge_policies(struct judge *j)
@@ -401,11 +404,13 @@ void judge_policies(struct judge *j)
 	JUDGE_FOR(policy, j, "networkpolicies")
 		if (value_list_has(value_path(policy, "spec.policyTypes"), BYTES_STR("Egress")) &&
 		    judge_is_settled(j, policy) && misses_all(j, policy))
-			JUDGE(j, PolicyAdmitsNothing, WARNING, health_name_object(j->a, policy),
-			      "the egress rules of the NetworkPolicy match no pod or namespace, so "
-			      "they allow nothing",
-			      "correct the labels; a podSelector alone means the policy's own "
-			      "namespace, and the API and other machines need an ipBlock");
+			JUDGE_ABOUT(
+				j, "networkpolicies", policy, PolicyAdmitsNothing, WARNING,
+				"the egress rules of the NetworkPolicy match no pod or namespace, "
+				"so "
+				"they allow nothing",
+				"correct the labels; a podSelector alone means the policy's own "
+				"namespace, and the API and other machines need an ipBlock");
 	JUDGE_FOR(policy, j, "networkpolicies")
 		if (judge_is_settled(j, policy))
 			judge_selectors(j, policy);
@@ -416,8 +421,7 @@ void judge_policies(struct judge *j)
 const struct value *judge_find_backend(const struct judge *j, const char *service)
 {
 	VALUE_FOR(endpoint, judge_endpoints(j, service, "ready")) {
-		const struct value *pod =
-			value_get(&j->pods, judge_text(j, endpoint, "targetRef.uid"));
+		const struct value *pod = judge_find_target(j, service, endpoint);
 
 		if (pod != NULL)
 			return pod;
@@ -456,10 +460,10 @@ bool judge_policies_of_service(struct judge *j, const struct value *service)
 		return false;
 	most = rate_service(j, service, pod, &policy);
 	if (policy != NULL && most < ADMITS_PODS)
-		JUDGE(j, ServiceIsolated, WARNING, name,
-		      arena_printf(j->a, "the NetworkPolicy %s isolates the pods, and %s",
-				   health_name_object(j->a, policy), faults[most].text),
-		      faults[most].advice);
+		JUDGE_ABOUT(j, "services", service, ServiceIsolated, WARNING,
+			    arena_printf(j->a, "the NetworkPolicy %s isolates the pods, and %s",
+					 health_name_object(j->a, policy), faults[most].text),
+			    faults[most].advice);
 	return policy != NULL || !judge_may_compare(j, NULL);
 }
 
@@ -498,12 +502,13 @@ void judge_policies_of_backend(struct judge *j, const struct value *ingress, con
 			return;
 	}
 	if (policy != NULL)
-		JUDGE(j, IngressWithoutBackend, WARNING, health_name_object(j->a, ingress),
-		      arena_printf(
-			      j->a,
-			      "the NetworkPolicy %s does not admit the proxy to the pods of %s",
-			      health_name_object(j->a, policy), service),
-		      "admit the namespace kube-system with a namespaceSelector");
+		JUDGE_ABOUT(
+			j, "ingresses", ingress, IngressWithoutBackend, WARNING,
+			arena_printf(
+				j->a,
+				"the NetworkPolicy %s does not admit the proxy to the pods of %s",
+				health_name_object(j->a, policy), service),
+			"admit the namespace kube-system with a namespaceSelector");
 }
 
 void judge_policies_of_exposed(struct judge *j, const struct value *service)
@@ -514,10 +519,11 @@ void judge_policies_of_exposed(struct judge *j, const struct value *service)
 	if (pod == NULL || value_true(value_path(pod, "spec.hostNetwork")) ||
 	    rate_service(j, service, pod, &policy) != ADMITS_PODS || policy == NULL)
 		return;
-	JUDGE(j, ServiceIsolated, WARNING, name,
-	      arena_printf(j->a,
-			   "the NetworkPolicy %s admits only pods, so clients outside the cluster "
-			   "do not reach the %s",
-			   health_name_object(j->a, policy), judge_text(j, service, "spec.type")),
-	      "admit the clients and the nodes with an ipBlock");
+	JUDGE_ABOUT(j, "services", service, ServiceIsolated, WARNING,
+		    arena_printf(
+			    j->a,
+			    "the NetworkPolicy %s admits only pods, so clients outside the cluster "
+			    "do not reach the %s",
+			    health_name_object(j->a, policy), judge_text(j, service, "spec.type")),
+		    "admit the clients and the nodes with an ipBlock");
 }

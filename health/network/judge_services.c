@@ -14,7 +14,7 @@
 static void report_service(struct judge *j, const struct value *service, struct finding f)
 {
 	f.level = FINDING_WARNING;
-	f.where = health_name_object(j->a, service);
+	f = judge_about(j, "services", service, f);
 	f.advice = judge_describe(j, f.advice, "service", service);
 	judge_add(j, f);
 	judge_blame(j, "service", f.where);
@@ -108,6 +108,7 @@ static void judge_selector(struct judge *j, const struct value *service)
 
 		if (find_selected(j, service, name) == NULL)
 			continue;
+		f = finding_quote(f, QUOTES_CLUSTER);
 		f.text = arena_printf(j->a,
 				      "the selector matches no pod and no workload in its "
 				      "namespace, but some in %s",
@@ -185,8 +186,7 @@ static struct value list_ready_pods(const struct judge *j, const char *service)
 	struct value pods = value_list();
 
 	VALUE_FOR(endpoint, judge_endpoints(j, service, "ready")) {
-		const struct value *pod =
-			value_get(&j->pods, judge_text(j, endpoint, "targetRef.uid"));
+		const struct value *pod = judge_find_target(j, service, endpoint);
 
 		if (pod != NULL)
 			value_append(j->a, &pods, *pod);
@@ -243,6 +243,10 @@ static void judge_external_name(struct judge *j, const struct value *service)
 	else if (strcmp(domain ?: "", "svc.cluster.local") == 0 &&
 		 judge_is_missing(j, "services", ns, name))
 		f.text = "the Service of its externalName does not exist";
+	/* Whether that Service exists. */
+	if (strcmp(domain ?: "", "svc") != 0 &&
+	    !bytes_eq_str(metadata_namespace_bytes(service), ns))
+		f.quotes = QUOTES_CLUSTER;
 	if (f.text != NULL)
 		report_service(j, service, f);
 	if (ip_parse(value_bytes(value_path(service, "spec.externalName")), &ip))
@@ -406,6 +410,14 @@ static const struct value *find_probed(const struct judge *j, const char *from,
 	return value_get(&j->names, arena_printf(j->a, "services %s", name));
 }
 
+static struct finding mention_firewall(const struct judge *j, const struct value *machine,
+				       struct finding f)
+{
+	f = finding_quote(f, QUOTES_CLUSTER);
+	f.advice = judge_suspect_firewall(j, machine, f.advice);
+	return f;
+}
+
 static void judge_connection(struct judge *j, const struct value *m, const struct value *probe)
 {
 	const char *from = judge_text(j, m, "name");
@@ -426,10 +438,9 @@ static void judge_connection(struct judge *j, const struct value *m, const struc
 	} else {
 		f.text = arena_printf(
 			j->a, "port %lld does not answer, although endpoints are ready", port);
-		f.advice = judge_suspect_firewall(
-			j, m,
-			arena_printf(j->a, "check the endpoints, and firewalls between them and %s",
-				     from));
+		f.advice = arena_printf(
+			j->a, "check the endpoints, and firewalls between them and %s", from);
+		f = mention_firewall(j, m, f);
 	}
 	report_service(j, service, f);
 }
@@ -446,8 +457,8 @@ static void judge_node_port(struct judge *j, const struct value *m, const struct
 		return;
 	f.text = arena_printf(j->a, "its node port %lld on %s does not answer other machines",
 			      judge_number(probe, "port"), judge_text(j, to, "name"));
-	f.advice = judge_suspect_firewall(j, to, "open the port in firewalls before that node");
-	report_service(j, service, f);
+	f.advice = "open the port in firewalls before that node";
+	report_service(j, service, mention_firewall(j, to, f));
 }
 
 static void judge_probes(struct judge *j, const char *type,

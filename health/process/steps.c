@@ -16,7 +16,7 @@
 /* ---- findings ---- */
 
 /* A finding is a list of these, followed by its texts. */
-enum { ITEM_CHECK, ITEM_LEVEL, ITEM_IS_EFFECT, ITEM_PEERS, ITEM_TEXTS };
+enum { ITEM_CHECK, ITEM_LEVEL, ITEM_QUOTES, ITEM_IS_EFFECT, ITEM_PEERS, ITEM_TEXTS };
 
 static struct value list_findings(struct arena *a, const struct value *facts)
 {
@@ -30,6 +30,7 @@ static struct value list_findings(struct arena *a, const struct value *facts)
 
 		value_append(a, item, value_int(f.check));
 		value_append(a, item, value_int(f.level));
+		value_append(a, item, value_int(f.quotes));
 		value_append(a, item, value_bool(f.is_effect));
 		value_append(a, item, f.peers);
 		for (size_t k = 0; k < ARRAY_SIZE(texts); k++)
@@ -44,13 +45,15 @@ bool judgement_read_findings(struct arena *a, const struct value *result, struct
 
 	VALUE_FOR(item, result) {
 		const uint64_t check = (uint64_t)value_integer(value_at(item, ITEM_CHECK)),
-			       level = (uint64_t)value_integer(value_at(item, ITEM_LEVEL));
+			       level = (uint64_t)value_integer(value_at(item, ITEM_LEVEL)),
+			       quotes = (uint64_t)value_integer(value_at(item, ITEM_QUOTES));
 		struct finding f = { (enum check_id)check, (enum finding_level)level };
 		const char **const texts[] = { FINDING_TEXTS(f) };
 
 		if (value_item_count(item) != ITEM_TEXTS + ARRAY_SIZE(texts) || check >= CHECKS ||
-		    level > FINDING_SKIPPED)
+		    level > FINDING_SKIPPED || quotes > QUOTES_CLUSTER)
 			return false;
+		f.quotes = (enum quotes)quotes;
 		f.is_effect = value_true(value_item(item, ITEM_IS_EFFECT));
 		f.peers = *value_item(item, ITEM_PEERS);
 		for (size_t k = 0; k < ARRAY_SIZE(texts); k++)

@@ -76,7 +76,8 @@ static void judge_transport(struct judge *j, const struct value *volume)
 		      arena_printf(j->a,
 				   "the volume's data travels in clear text from node %s to %s",
 				   r.writer, c->node),
-		      advise_encryption(j, r.writer, c->node));
+		      advise_encryption(j, r.writer, c->node),
+		      .resource = judge_name_claims(j, r.claim));
 		return;
 	}
 }

@@ -14,8 +14,8 @@ static void report_claim(struct judge *j, const struct value *claim, struct expl
 
 	if (judge_is_blamed(j, "use of", name))
 		return;
-	JUDGE(j, VolumeMisused, WARNING, name, why.text,
-	      judge_describe(j, why.advice, "pvc", claim));
+	JUDGE_ABOUT(j, "persistentvolumeclaims", claim, VolumeMisused, WARNING, why.text,
+		    judge_describe(j, why.advice, "pvc", claim), .quotes = why.quotes);
 	judge_blame(j, "use of", name);
 }
 
@@ -90,12 +90,13 @@ static void judge_bypassed(struct judge *j, const struct value *claim, const str
 			continue;
 		report_claim(
 			j, claim,
-			EXPLAINED(j,
-				  "if it is meant for that volume, create it with storageClassName "
-				  "\"\"",
-				  "the claim has the default StorageClass, and so does not use the "
-				  "PersistentVolume %s, which was created with it and has no class",
-				  metadata_name(j->a, volume)));
+			EXPLAINED_FROM(
+				j, QUOTES_CLUSTER,
+				"if it is meant for that volume, create it with storageClassName "
+				"\"\"",
+				"the claim has the default StorageClass, and so does not use the "
+				"PersistentVolume %s, which was created with it and has no class",
+				metadata_name(j->a, volume)));
 		return;
 	}
 }

@@ -10,7 +10,19 @@
 
 #define COMPARED_MAX    64 /* With more Available volumes, none is named for a pending claim. */
 #define DAMAGE_SHOWN_MS (INT64_C(3) * 86400000) /* It outlasts a weekend. */
+#define CLAIMS          "persistentvolumeclaims"
 #define GUIDE           "docs/repair/volumes.md"
+
+/* `name` is NAMESPACE/NAME. */
+static const struct value *find_claim(const struct judge *j, const char *name)
+{
+	return value_get(&j->names, arena_printf(j->a, "persistentvolumeclaims %s", name));
+}
+
+const char *judge_name_claims(const struct judge *j, const char *claim)
+{
+	return find_claim(j, claim) != NULL ? CLAIMS : NULL;
+}
 
 static struct explanation explain_dispute(const struct replicated_record *r)
 {
@@ -34,7 +46,8 @@ static void judge_volume_limits(struct judge *j, const struct replicated_record 
 		JUDGE(j, VolumeLimited, WARNING, r->claim,
 		      "if the disk of the pod's node stalls, the pod cannot continue there",
 		      "if this lasts while all copies are current, look for 'loop device' in the "
-		      "agent's log");
+		      "agent's log",
+		      .resource = judge_name_claims(j, r->claim));
 }
 
 static void judge_bad_blocks(struct judge *j, const struct replicated_record *r)
@@ -47,13 +60,8 @@ static void judge_bad_blocks(struct judge *j, const struct replicated_record *r)
 					   c->node),
 			      "Tripod rewrites them from another copy; examine the disk and the "
 			      "memory of that node",
-			      arena_time_text(j->a, c->damaged_s * 1000), .part = c->node);
-}
-
-/* `name` is NAMESPACE/NAME. */
-static const struct value *find_claim(const struct judge *j, const char *name)
-{
-	return value_get(&j->names, arena_printf(j->a, "persistentvolumeclaims %s", name));
+			      arena_time_text(j->a, c->damaged_s * 1000), .part = c->node,
+			      .resource = judge_name_claims(j, r->claim));
 }
 
 /* A restore or a move gives the claim a new volume, and keeps the old one with the claim's name. */
@@ -122,6 +130,7 @@ static void judge_copies(struct judge *j, const struct volume_index *index,
 	}
 	if (claim[0] != '\0')
 		f.where = claim;
+	f.resource = judge_name_claims(j, claim);
 	f.advice = judge_describe(j, f.advice, "replicatedvolume", volume);
 	judge_add(j, f);
 }
@@ -133,11 +142,12 @@ static void judge_volume(struct judge *j, const struct value *volume)
 	const struct value *phase = value_path(volume, "status.phase");
 
 	if (value_is(phase, "Failed") && judge_is_settled(j, volume))
-		JUDGE(j, VolumeFailed, WARNING, metadata_name(j->a, volume),
-		      "the PersistentVolume could not be reclaimed",
-		      judge_describe(j, "if nobody needs its data, remove that, and delete it",
-				     "pv", volume),
-		      judge_text(j, volume, "status.message"));
+		JUDGE_ABOUT(j, "persistentvolumes", volume, VolumeFailed, WARNING,
+			    "the PersistentVolume could not be reclaimed",
+			    judge_describe(j,
+					   "if nobody needs its data, remove that, and delete it",
+					   "pv", volume),
+			    judge_text(j, volume, "status.message"));
 }
 
 /* ---- what would be lost ---- */
@@ -173,19 +183,22 @@ static void judge_outage(struct judge *j, const struct volume_risk *r, const cha
 	const char *next = describe_giving_up(r);
 
 	if (r->copies[0].reach == REACH_GONE)
-		JUDGE(j, VolumeWithoutNode, WARNING, name, outage,
-		      judge_describe(j,
-				     arena_printf(j->a,
-						  "let that machine join under this name again, or "
-						  "give it up: %s",
-						  next),
-				     "pvc", r->claim));
+		JUDGE_ABOUT(j, CLAIMS, r->claim, VolumeWithoutNode, WARNING, outage,
+			    judge_describe(
+				    j,
+				    arena_printf(j->a,
+						 "let that machine join under this name again, or "
+						 "give it up: %s",
+						 next),
+				    "pvc", r->claim));
 	else if (has_long_been_silent(j, r->machine))
-		JUDGE(j, VolumeOnLostNode, WARNING, name, outage,
-		      arena_printf(j->a,
-				   "start that machine, or give it up with 'tripod machines remove "
-				   "%s --abandon-volumes': %s",
-				   r->machine, next));
+		JUDGE_ABOUT(
+			j, CLAIMS, r->claim, VolumeOnLostNode, WARNING, outage,
+			arena_printf(
+				j->a,
+				"start that machine, or give it up with 'tripod machines remove "
+				"%s --abandon-volumes': %s",
+				r->machine, next));
 	else
 		return;
 	judge_blame(j, "claim", name);
@@ -200,15 +213,18 @@ static void judge_risk(struct judge *j, const struct volume_risk *r, const struc
 	if (outage != NULL)
 		judge_outage(j, r, outage);
 	else if (r->is_neglected && !r->is_replicated && value_get(overdue, name) == NULL)
-		JUDGE(j, VolumeUnprotected, WARNING, name,
-		      arena_printf(j->a, "all data of the claim would be lost with the node %s: %s",
-				   r->machine, volume_risk_describe_backup(j->a, r)),
-		      r->backup_obstacle[0] != '\0'
-			      ? "remove the cause, or annotate the claim with tripod.io/backup=off "
-				"if its data needs no backup"
-			      : "annotate the claim or its class with tripod.io/backup=24h, or "
-				"with 'off' if the data needs no backup",
-		      r->backup_obstacle);
+		JUDGE_ABOUT(
+			j, CLAIMS, r->claim, VolumeUnprotected, WARNING,
+			arena_printf(j->a,
+				     "all data of the claim would be lost with the node %s: %s",
+				     r->machine, volume_risk_describe_backup(j->a, r)),
+			r->backup_obstacle[0] != '\0'
+				? "remove the cause, or annotate the claim with "
+				  "tripod.io/backup=off "
+				  "if its data needs no backup"
+				: "annotate the claim or its class with tripod.io/backup=24h, or "
+				  "with 'off' if the data needs no backup",
+			r->backup_obstacle);
 }
 
 /* ---- claims ---- */
@@ -311,7 +327,8 @@ static struct explanation explain_taken_volume(const struct judge *j, const stru
 					     judge_text(j, volume, "spec.claimRef.namespace"),
 					     judge_text(j, volume, "spec.claimRef.name")),
 				"a volume serves one claim: create another volume, or let the pods "
-				"share that claim"
+				"share that claim",
+				QUOTES_CLUSTER
 			};
 	}
 	return (struct explanation){ NULL, NULL };
@@ -349,7 +366,7 @@ static struct explanation explain_nearest_volume(const struct judge *j, const st
 	return (struct explanation){
 		arena_printf(j->a, "no PersistentVolume fits the claim: the nearest, %s, %s",
 			     metadata_name(j->a, nearest), health_join_names(j->a, &fewest)),
-		"correct that volume or the claim, or create a volume that fits"
+		"correct that volume or the claim, or create a volume that fits", QUOTES_CLUSTER
 	};
 }
 
@@ -365,16 +382,17 @@ static struct explanation explain_wanted_volume(const struct judge *j, const str
 				 "create that volume, or create the claim again without volumeName",
 				 "the claim's PersistentVolume %s does not exist", name);
 	if (value_path(volume, "spec.claimRef") != NULL)
-		return EXPLAINED(j,
-				 "name another volume; removing its claimRef frees a Released one",
-				 "the claim's PersistentVolume %s still belongs to another or an "
-				 "earlier claim",
-				 name);
+		return EXPLAINED_FROM(
+			j, QUOTES_CLUSTER,
+			"name another volume; removing its claimRef frees a Released one",
+			"the claim's PersistentVolume %s still belongs to another or an "
+			"earlier claim",
+			name);
 	if (mismatches.len > 0)
 		state = health_join_names(j->a, &mismatches);
 	return (struct explanation){ arena_printf(j->a, "the claim's PersistentVolume %s %s", name,
 						  state),
-				     "correct either one" };
+				     "correct either one", QUOTES_CLUSTER };
 }
 
 static bool has_no_provisioner(const struct value *class)
@@ -429,7 +447,8 @@ static struct explanation explain_pending(const struct judge *j, const struct va
 		return (struct explanation){
 			"no PersistentVolume fits the claim: one of its class is Released, and "
 			"still belongs to an earlier claim",
-			"remove that volume's claimRef, if the claim may have its data"
+			"remove that volume's claimRef, if the claim may have its data",
+			QUOTES_CLUSTER
 		};
 	nearest = explain_nearest_volume(j, claim);
 	if (nearest.text != NULL && class == NULL && wanted[0] != '\0')
@@ -502,8 +521,8 @@ static void judge_pending(struct judge *j, const struct value *claim)
 	}
 	if (why.text == NULL)
 		return;
-	JUDGE(j, ClaimPending, WARNING, name, why.text, judge_describe(j, why.advice, "pvc", claim),
-	      detail);
+	JUDGE_ABOUT(j, CLAIMS, claim, ClaimPending, WARNING, why.text,
+		    judge_describe(j, why.advice, "pvc", claim), detail, .quotes = why.quotes);
 	judge_blame(j, "claim", name);
 }
 
@@ -529,23 +548,27 @@ static void judge_claim(struct judge *j, const struct value *claim)
 	if (value_is(phase, "Pending")) {
 		judge_pending(j, claim);
 	} else if (value_is(phase, "Lost")) {
-		JUDGE(j, ClaimLost, ERROR, name, "the claim has lost its PersistentVolume",
-		      judge_describe(j, "run 'tripod undo pv/NAME' or 'tripod volumes restore'",
-				     "pvc", claim));
+		JUDGE_ABOUT(j, CLAIMS, claim, ClaimLost, ERROR,
+			    "the claim has lost its PersistentVolume",
+			    judge_describe(j,
+					   "run 'tripod undo pv/NAME' or 'tripod volumes restore'",
+					   "pvc", claim));
 		judge_blame(j, "claim", name);
 	} else if (value_is(value_get(event, "reason"), "VolumeResizeFailed") &&
 		   !value_same_text(value_path(claim, "spec.resources.requests"),
 				    value_path(claim, "status.capacity"), "storage")) {
-		JUDGE(j, ClaimNotResized, WARNING, name, "the claim's volume cannot be enlarged",
-		      judge_describe(j, "remove the cause", "pvc", claim),
-		      judge_text(j, event, "message"));
+		JUDGE_ABOUT(j, CLAIMS, claim, ClaimNotResized, WARNING,
+			    "the claim's volume cannot be enlarged",
+			    judge_describe(j, "remove the cause", "pvc", claim),
+			    judge_text(j, event, "message"));
 	} else if (awaits_resizer(j, claim)) {
-		JUDGE(j, ClaimNotResized, WARNING, name,
-		      "the claim asks for more space, but nothing enlarges volumes of its kind",
-		      judge_describe(
-			      j,
-			      "start the resizer of its driver, or copy the data to a larger claim",
-			      "pvc", claim));
+		JUDGE_ABOUT(
+			j, CLAIMS, claim, ClaimNotResized, WARNING,
+			"the claim asks for more space, but nothing enlarges volumes of its kind",
+			judge_describe(j,
+				       "start the resizer of its driver, or copy the data to a "
+				       "larger claim",
+				       "pvc", claim));
 	}
 }
 
@@ -561,11 +584,12 @@ static void judge_backup_check(struct judge *j, const struct value *check)
 		      "some backups of the claim may not restore",
 		      "take a new one with 'tripod volumes backup'; see "
 		      "docs/repair/volumes.md#backups-are-damaged",
-		      detail);
+		      detail, .resource = judge_name_claims(j, claim), .quotes = QUOTES_CLUSTER);
 	else
 		JUDGE(j, VolumeBackupUnchecked, WARNING, claim,
 		      "the backups of the claim cannot be checked",
-		      "remove the cause; the check is repeated each hour", detail);
+		      "remove the cause; the check is repeated each hour", detail,
+		      .resource = judge_name_claims(j, claim), .quotes = QUOTES_CLUSTER);
 }
 
 void judge_volumes(struct judge *j)
@@ -589,5 +613,6 @@ void judge_volumes(struct judge *j)
 		judge_backup_check(j, check);
 	VALUE_FOR(claim, value_get(j->facts, "overdueBackups"))
 		JUDGE(j, VolumeBackupOld, WARNING, value_cstr(j->a, claim),
-		      "the claim has no recent backup", "see 'tripod volumes list'");
+		      "the claim has no recent backup", "see 'tripod volumes list'",
+		      .resource = judge_name_claims(j, value_cstr(j->a, claim)));
 }

@@ -125,7 +125,8 @@ static void judge_denial(struct judge *j, const struct value *denial)
 		      "bind a role with that right to it, and check the names and namespaces in "
 		      "its bindings; see 'kubectl auth can-i --list --as %s'",
 		      user),
-	      judge_text(j, denial, "what"), user,
+	      judge_text(j, denial, "what"), user, .resource = "serviceaccounts",
+	      .quotes = QUOTES_CLUSTER,
 	      .is_effect = judge_is_blamed(j, "account", arena_printf(j->a, "%s/%s", ns, account)));
 }
 
@@ -197,31 +198,38 @@ static void judge_subject(struct judge *j, const char *resource, const struct va
 {
 	const char *ns = find_namespace(j, binding, subject),
 		   *account = judge_text(j, subject, "name");
-	const char *elsewhere = value_get_cstr(j->a, unbound, account), *text, *advice;
+	const char *elsewhere = value_get_cstr(j->a, unbound, account);
+	struct finding f = { CHECK_BindingDangles, FINDING_WARNING,
+			     .detail = judge_text(j, binding, "roleRef.name") };
+	const struct explanation *like = NULL;
 
 	if (lacks_role(j, binding) && is_account_in_use(j, ns, account)) {
-		text = arena_printf(j->a,
-				    "the binding gives %s/%s nothing, since its %s does not exist",
-				    ns, account, judge_text(j, binding, "roleRef.kind"));
-		advice = "create the role, or the binding with the right kind and name";
+		f.text = arena_printf(
+			j->a, "the binding gives %s/%s nothing, since its %s does not exist", ns,
+			account, judge_text(j, binding, "roleRef.kind"));
+		f.advice = "create the role, or the binding with the right kind and name";
 	} else if (elsewhere[0] != '\0' && !is_account_in_use(j, ns, account)) {
-		text = arena_printf(j->a,
-				    "the binding names the service account %s in %s, but the one "
-				    "that pods use is in %s, and has no binding",
-				    account, ns, elsewhere);
-		advice = "correct the namespace of the subject";
+		f.text = arena_printf(j->a,
+				      "the binding names the service account %s in %s, but the one "
+				      "that pods use is in %s, and has no binding",
+				      account, ns, elsewhere);
+		f.advice = "correct the namespace of the subject";
 		ns = elsewhere;
 	} else if (strncmp(ns, "kube-", 5) != 0 &&
 		   judge_is_missing(j, "ServiceAccount", ns, account) &&
 		   is_meant_for_unbound(j, ns, account, unbound)) {
-		text = arena_printf(j->a, "the binding's service account %s does not exist%s",
-				    account, judge_mention_like(j, "ServiceAccount", ns, account));
-		advice = "correct the name of the subject";
+		f.text = arena_printf(j->a, "the binding's service account %s does not exist",
+				      account);
+		like = judge_mention_like(j, "ServiceAccount", ns, account);
+		f.advice = "correct the name of the subject";
 	} else {
 		return;
 	}
-	JUDGE(j, BindingDangles, WARNING, health_name_object(j->a, binding), text,
-	      judge_describe(j, advice, resource, binding), judge_text(j, binding, "roleRef.name"));
+	if (!bytes_eq_str(metadata_namespace_bytes(binding), ns) ||
+	    strcmp(find_namespace(j, binding, subject), ns) != 0)
+		f.quotes = QUOTES_CLUSTER;
+	f.advice = judge_describe(j, f.advice, resource, binding);
+	judge_add(j, judge_continue(j, judge_about(j, resource, binding, f), like));
 	judge_blame(j, "account", arena_printf(j->a, "%s/%s", ns, account));
 }
 
@@ -261,14 +269,16 @@ static void judge_colleagues(struct judge *j)
 		ns = judge_find(j, "namespaces", "", name);
 		if (ns == NULL || metadata_label(ns, COLLEAGUE_LEVEL_LABEL) != NULL)
 			continue;
-		JUDGE(j, ColleagueUnrestricted, WARNING, health_name_object(j->a, binding),
-		      "its user can become root on a node, since the namespace has no Pod Security "
-		      "level",
-		      arena_printf(j->a,
-				   "move privileged workloads elsewhere, and run 'kubectl label "
-				   "namespace %s " COLLEAGUE_LEVEL_LABEL
-				   "=baseline', or allow them with the level privileged",
-				   name));
+		JUDGE_ABOUT(
+			j, "rolebindings", binding, ColleagueUnrestricted, WARNING,
+			"its user can become root on a node, since the namespace has no Pod "
+			"Security "
+			"level",
+			arena_printf(j->a,
+				     "move privileged workloads elsewhere, and run 'kubectl label "
+				     "namespace %s " COLLEAGUE_LEVEL_LABEL
+				     "=baseline', or allow them with the level privileged",
+				     name));
 	}
 }
 

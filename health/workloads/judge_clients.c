@@ -41,9 +41,10 @@ static struct explanation explain_nameserver(const struct judge *j, const struct
 		return UNEXPLAINED;
 	for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
 		if (value_is(first, usual[i]) && strstr(own, usual[i]) == NULL)
-			return EXPLAINED(j, "correct it, or use the dnsPolicy ClusterFirst",
-					 "its dnsConfig names %s, but the cluster DNS is at %s",
-					 usual[i], own);
+			return EXPLAINED_FROM(
+				j, QUOTES_CLUSTER, "correct it, or use the dnsPolicy ClusterFirst",
+				"its dnsConfig names %s, but the cluster DNS is at %s", usual[i],
+				own);
 	return UNEXPLAINED;
 }
 

@@ -83,17 +83,18 @@ static struct explanation explain_pull_secrets(const struct judge *j, const stru
 
 		if (value_true(value_get(secret, "missing")))
 			return (struct explanation){
-				arena_printf(j->a, "its imagePullSecret %s does not exist%s", name,
-					     judge_mention_like(j, "Secret",
-								metadata_namespace(j->a, pod),
-								judge_text(j, item, "name"))),
-				"create it in the pod's namespace"
+				arena_printf(j->a, "its imagePullSecret %s does not exist", name),
+				"create it in the pod's namespace",
+				.more = judge_mention_like(j, "Secret",
+							   metadata_namespace(j->a, pod),
+							   judge_text(j, item, "name"))
 			};
 		if (secret != NULL && strstr(judge_text(j, secret, "type"), "docker") == NULL)
 			return (struct explanation){
 				arena_printf(j->a, "its imagePullSecret %s has the wrong type",
 					     name),
-				"create it with 'kubectl create secret docker-registry'"
+				"create it with 'kubectl create secret docker-registry'",
+				QUOTES_SECRETS
 			};
 	}
 	return (struct explanation){ NULL, NULL };
@@ -120,14 +121,17 @@ static struct explanation explain_login(const struct judge *j, const struct valu
 		VALUE_FOR(host, hosts)
 			if (value_is(host, registry) ||
 			    memchr(value_bytes(host).data, '*', value_bytes(host).len) != NULL)
-				return EXPLAINED(
-					j, "renew that login, and check the name of the image",
+				return EXPLAINED_FROM(
+					j, QUOTES_SECRETS,
+					"renew that login, and check the name of the image",
 					"the registry refuses the login of the Secret %s, or has "
 					"no such repository",
 					name);
 	}
-	return EXPLAINED(j, "create the Secret with exactly that host and port as --docker-server",
-			 "its imagePullSecrets have no login for the registry %s", registry);
+	return EXPLAINED_FROM(
+		j, QUOTES_SECRETS,
+		"create the Secret with exactly that host and port as --docker-server",
+		"its imagePullSecrets have no login for the registry %s", registry);
 }
 
 /* A name may lack "docker.io/library/" and ":latest". */
@@ -172,11 +176,14 @@ static struct explanation explain_way(const struct judge *j, const struct value 
 	struct explanation why = judge_explain_cause(cause);
 
 	if (other != NULL && proxy != NULL && !value_true(proxy) &&
-	    value_true(value_get(judge_find_named(machines, other), "usesProxy")))
-		return EXPLAINED(
-			j,
-			"set HTTPS_PROXY and NO_PROXY in the agent's environment, and restart it",
-			"%s; it lacks the HTTP proxy that %s uses", why.text, other);
+	    value_true(value_get(judge_find_named(machines, other), "usesProxy"))) {
+		why.more = judge_remark(j, EXPLAINED_FROM(j, QUOTES_CLUSTER,
+							  "set HTTPS_PROXY and NO_PROXY in the "
+							  "agent's environment, and restart it",
+							  "; it lacks the HTTP proxy that %s uses",
+							  other));
+		return why;
+	}
 	if (bytes_eq_str(BYTES(registry, strcspn(registry, ":")), "localhost"))
 		return (struct explanation){
 			"its registry is localhost, and none answers on the pod's node",
@@ -230,6 +237,7 @@ static struct finding mention_archives(const struct judge *j, const struct value
 
 	if (value_empty(files))
 		return f;
+	f = finding_quote(f, QUOTES_CLUSTER);
 	f.text = arena_printf(j->a,
 			      "%s; its node also has an image archive that is for another "
 			      "architecture, damaged or misnamed",
@@ -490,9 +498,9 @@ struct explanation judge_explain_exit(const struct judge *j, const struct value 
 	const long long status = judge_number(run, "exitCode");
 	/* A program that the agent stops mostly exits with 0, or 128 plus SIGKILL or SIGTERM. */
 	const bool seems_stopped = status == 0 || status == 137 || status == 143;
-	const char *probe = find_fatal_probe(j, pod, c), *message = judge_text(j, run, "message");
+	const char *probe = find_fatal_probe(j, pod, c);
 
-	*ret_detail = message[0] != '\0' ? message : judge_last_words(j, pod);
+	*ret_detail = judge_text(j, run, "message");
 	if (value_is(value_get(run, "reason"), "OOMKilled"))
 		return explain_memory(j, find_spec(pod, c));
 	if (value_is(value_get(run, "reason"), "StartError"))
@@ -550,6 +558,8 @@ static void report_crash(struct judge *j, const struct value *pod, const struct 
 	const bool is_once =
 		judge_number(c, "restartCount") == 1 && value_path(c, "state.running") != NULL;
 
+	if (f.detail[0] == '\0')
+		f.log = judge_last_words(j, pod);
 	if (value_is(value_get(find_last_run(c), "reason"), "StartError"))
 		f.advice = START_ADVICE; /* It has no log. */
 	f.text =

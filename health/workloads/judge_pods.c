@@ -55,7 +55,7 @@ void judge_report_pod(struct judge *j, const struct value *pod, struct finding f
 	const char *policy = has_run ? judge_find_egress_policy(j, pod) : NULL;
 
 	f.level = FINDING_WARNING;
-	f.where = health_name_object(j->a, pod);
+	f = judge_about(j, "pods", pod, f);
 	f.machine = judge_text(j, pod, "spec.nodeName");
 	if (f.check != CHECK_PodLimited && f.check != CHECK_PodReferenceBroken &&
 	    !metadata_is_deleting(pod) && blocks_own_update(j, pod)) {
@@ -149,7 +149,8 @@ static void judge_unstarted(struct judge *j, const struct value *pod)
 	f.text = arena_printf(j->a, "has not started: its init container %s does not finish",
 			      judge_text(j, init, "name"));
 	f.advice = "read its log, which may say what it waits for";
-	f.detail = judge_last_words(j, pod);
+	f.detail = "";
+	f.log = judge_last_words(j, pod);
 	judge_report_pod(j, pod, f);
 }
 
@@ -207,8 +208,7 @@ static void judge_unready(struct judge *j, const struct value *pod)
 	} else if (!judge_is_blamed(j, "node", judge_text(j, pod, "spec.nodeName"))) {
 		f = mention_probe(j, pod, f);
 		if (words[0] != '\0')
-			f.detail = arena_printf(j->a, "%s\na log of this workload ends: %s",
-						f.detail, words);
+			f.log = arena_printf(j->a, "a log of this workload ends: %s", words);
 	}
 	if (f.check == CHECK_PodNotReady && judge_may_search(j))
 		judge_references(j, pod);
@@ -243,7 +243,7 @@ static bool is_repeated(struct judge *j, const struct value *pod)
 
 	if (owner[0] == '\0' || judge_is_blamed(j, "evictions of", owner))
 		return true;
-	VALUE_FOR(other, value_get(&j->owned, owner))
+	VALUE_FOR(other, value_get(&j->owned, health_name_log(j->a, pod)))
 		count += was_expelled(j, other) && has_ended_recently(j, other);
 	if (count > 1)
 		judge_blame(j, "evictions of", owner);
@@ -296,6 +296,8 @@ static void judge_failed(struct judge *j, const struct value *pod)
 		if (judge_number(c, "state.terminated.exitCode") == 0)
 			continue;
 		why = judge_explain_exit(j, pod, c, &f.detail);
+		if (f.detail[0] == '\0')
+			f.log = judge_last_words(j, pod);
 		/* Any other may be a command that someone has tried. */
 		if (why.text != NULL ||
 		    value_is(value_path(c, "state.terminated.reason"), "StartError"))

@@ -9,9 +9,12 @@
 static struct explanation explain_absent(const struct judge *j, const char *resource,
 					 const char *kind, const char *ns, const char *name)
 {
-	return EXPLAINED(j, "create it in the pod's namespace, or correct its name",
-			 "its %s %s does not exist%s", kind, name,
-			 judge_mention_like(j, resource, ns, name));
+	struct explanation why =
+		EXPLAINED(j, "create it in the pod's namespace, or correct its name",
+			  "its %s %s does not exist", kind, name);
+
+	why.more = judge_mention_like(j, resource, ns, name);
+	return why;
 }
 
 struct explanation judge_explain_missing(const struct judge *j, const struct value *pod)
@@ -86,6 +89,8 @@ void judge_references(struct judge *j, const struct value *pod)
 			"the %s %s was changed after the pod started, and a %s keeps the old value",
 			judge_text(j, r, "kind"), judge_text(j, r, "name"),
 			judge_text(j, r, "use"));
+		if (value_is(value_get(r, "kind"), "Secret"))
+			f.quotes = QUOTES_SECRETS;
 		f.advice = "create the pod again, as with 'kubectl rollout restart'";
 		judge_report_pod(j, pod, f);
 		return;
@@ -94,6 +99,13 @@ void judge_references(struct judge *j, const struct value *pod)
 
 void judge_unread_objects(struct judge *j)
 {
+	const struct finding f = {
+		CHECK_ObjectUnread, FINDING_WARNING,
+		.text = "the HelmChartConfig has no effect, since a HelmChart of its name does not "
+			"exist",
+		.advice = "give it the name and namespace of its chart, or delete it"
+	};
+
 	if (judge_find(j, "ConfigMap", "kube-system", "coredns-custom") != NULL &&
 	    judge_is_missing(j, "deployments", "kube-system", "coredns") &&
 	    judge_is_missing(j, "configmaps", "kube-system", "tripod-dns"))
@@ -105,11 +117,8 @@ void judge_unread_objects(struct judge *j)
 			   *name = metadata_name(j->a, config);
 
 		if (judge_is_settled(j, config) && judge_is_missing(j, "helmcharts", ns, name))
-			JUDGE(j, ObjectUnread, WARNING, health_name_object(j->a, config),
-			      arena_printf(j->a,
-					   "the HelmChartConfig has no effect, since a HelmChart "
-					   "of its name does not exist%s",
-					   judge_mention_like(j, "helmcharts", ns, name)),
-			      "give it the name and namespace of its chart, or delete it");
+			judge_add(j,
+				  judge_continue(j, judge_about(j, "helmchartconfigs", config, f),
+						 judge_mention_like(j, "helmcharts", ns, name)));
 	}
 }

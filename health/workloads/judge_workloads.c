@@ -10,9 +10,8 @@ static void report_object(struct judge *j, const char *resource, const struct va
 			  struct finding f)
 {
 	f.level = FINDING_WARNING;
-	f.where = health_name_object(j->a, object);
 	f.advice = judge_describe(j, f.advice, resource, object);
-	judge_add(j, f);
+	judge_add(j, judge_about(j, resource, object, f));
 }
 
 /* ---- controllers ---- */
@@ -49,11 +48,32 @@ static void judge_controller(struct judge *j, const char *resource, const struct
 	if (failure == NULL)
 		failure = judge_event(j, object);
 	if (value_true(value_path(object, "spec.paused")))
-		JUDGE(j, RolloutPaused, WARNING, health_name_object(j->a, object),
-		      "the rollout is paused", "run 'kubectl rollout resume'");
+		JUDGE_ABOUT(j, resource, object, RolloutPaused, WARNING, "the rollout is paused",
+			    "run 'kubectl rollout resume'");
 	if (value_is(value_get(failure, "reason"), "FailedCreate") &&
 	    value_get(status, "completionTime") == NULL)
 		report_refusal(j, resource, object, failure);
+}
+
+/* Operators use these strategies to replace the pods themselves. */
+static void judge_held_update(struct judge *j, const char *resource, const struct value *set)
+{
+	const struct value *strategy = value_path(set, "spec.updateStrategy");
+	const long long pods = judge_number(set, "status.replicas") +
+			       judge_number(set, "status.currentNumberScheduled");
+	const long long updated = judge_number(set, "status.updatedReplicas") +
+				  judge_number(set, "status.updatedNumberScheduled");
+
+	if (updated >= pods || metadata_controller(set) != NULL)
+		return;
+	if (value_is(value_get(strategy, "type"), "OnDelete"))
+		JUDGE_ABOUT(j, resource, set, RolloutPaused, WARNING,
+			    "pods keep an old template, since the updateStrategy is OnDelete",
+			    "delete them one by one, or use RollingUpdate");
+	else if (judge_number(strategy, "rollingUpdate.partition") > 0)
+		JUDGE_ABOUT(j, resource, set, RolloutPaused, WARNING,
+			    "pods keep an old template, since the updateStrategy has a partition",
+			    "set it to 0");
 }
 
 /* Charts and operators bring DaemonSets for platforms and devices that a cluster need not have. */
@@ -63,6 +83,7 @@ static void judge_daemon_set(struct judge *j, const struct value *set)
 			   *selector = value_get(spec, "nodeSelector"),
 			   *system = value_get(selector, "kubernetes.io/os");
 
+	judge_held_update(j, "daemonsets", set);
 	if (judge_number(set, "status.desiredNumberScheduled") > 0 || !judge_is_settled(j, set) ||
 	    judge_number(set, "status.observedGeneration") == 0 ||
 	    metadata_controller(set) != NULL || value_empty(judge_list(j, "nodes")) ||
@@ -70,7 +91,7 @@ static void judge_daemon_set(struct judge *j, const struct value *set)
 	    value_get(spec, "affinity") != NULL)
 		return;
 	report_object(
-		j, "daemonset", set,
+		j, "daemonsets", set,
 		(struct finding){ CHECK_DaemonSetWithoutNodes,
 				  .text = "the DaemonSet has no pods, since its nodeSelector or "
 					  "the taints exclude every node",
@@ -88,30 +109,10 @@ static void judge_stateful_set(struct judge *j, const struct value *set)
 
 	if (judge_number(set, "spec.replicas") > 1 && name[0] != '\0' && judge_is_settled(j, set) &&
 	    judge_is_missing(j, "services", ns, name))
-		report_object(j, "statefulset", set,
+		report_object(j, "statefulsets", set,
 			      (struct finding){ CHECK_StatefulSetWithoutNames, .text = text,
 						.advice = "create it with 'clusterIP: None'" });
-}
-
-/* Operators use these strategies to replace the pods themselves. */
-static void judge_held_update(struct judge *j, const struct value *set)
-{
-	const struct value *strategy = value_path(set, "spec.updateStrategy");
-	const long long pods = judge_number(set, "status.replicas") +
-			       judge_number(set, "status.currentNumberScheduled");
-	const long long updated = judge_number(set, "status.updatedReplicas") +
-				  judge_number(set, "status.updatedNumberScheduled");
-
-	if (updated >= pods || metadata_controller(set) != NULL)
-		return;
-	if (value_is(value_get(strategy, "type"), "OnDelete"))
-		JUDGE(j, RolloutPaused, WARNING, health_name_object(j->a, set),
-		      "pods keep an old template, since the updateStrategy is OnDelete",
-		      "delete them one by one, or use RollingUpdate");
-	else if (judge_number(strategy, "rollingUpdate.partition") > 0)
-		JUDGE(j, RolloutPaused, WARNING, health_name_object(j->a, set),
-		      "pods keep an old template, since the updateStrategy has a partition",
-		      "set it to 0");
+	judge_held_update(j, "statefulsets", set);
 }
 
 /* ---- Jobs ---- */
@@ -145,7 +146,10 @@ static bool is_superseded(const struct judge *j, const struct value *job)
 static void judge_job(struct judge *j, const struct value *job)
 {
 	const struct value *failed = condition_find(value_get(job, "status"), "Failed");
-	const struct value *pod = value_at(value_get_key(&j->owned, metadata_uid_bytes(job)), 0);
+	const struct value *pod = value_at(
+		value_get(&j->owned, arena_printf(j->a, "%s/%s", metadata_namespace(j->a, job),
+						  metadata_uid(j->a, job))),
+		0);
 	struct finding f = { CHECK_JobFailed, .text = "the Job has failed",
 			     .advice = "read the logs of its pods, then delete it",
 			     .detail = judge_text(j, failed, "message"),
@@ -164,12 +168,15 @@ static void judge_job(struct judge *j, const struct value *job)
 		if (why.text != NULL || judge_number(c, "state.terminated.exitCode") == 0)
 			continue;
 		why = judge_explain_exit(j, pod, c, &words);
-		f.detail = arena_printf(j->a, "%s\n%s", f.detail, words);
+		if (words[0] != '\0')
+			f.detail = arena_printf(j->a, "%s\n%s", f.detail, words);
+		else
+			f.log = judge_last_words(j, pod);
 	}
 	if (value_is(value_get(failed, "reason"), "DeadlineExceeded"))
 		why = (struct explanation){ "it took longer than its activeDeadlineSeconds",
 					    "raise that, or find what it waits for" };
-	report_object(j, "job", job, judge_because(j, f, why));
+	report_object(j, "jobs", job, judge_because(j, f, why));
 }
 
 /* The running Job that has made the CronJob skip a run; NULL: there is none. */
@@ -217,7 +224,7 @@ static void judge_cron_job(struct judge *j, const struct value *cron)
 	} else {
 		return;
 	}
-	report_object(j, "cronjob", cron, f);
+	report_object(j, "cronjobs", cron, f);
 }
 
 static void judge_chart(struct judge *j, const struct value *chart)
@@ -225,7 +232,7 @@ static void judge_chart(struct judge *j, const struct value *chart)
 	const struct value *failed = condition_find(value_get(chart, "status"), "Failed");
 
 	if (value_is(value_get(failed, "status"), "True") && judge_is_settled(j, chart))
-		report_object(j, "helmchart", chart,
+		report_object(j, "helmcharts", chart,
 			      (struct finding){ CHECK_ChartFailed,
 						.text = "the HelmChart has failed",
 						.advice = "correct the chart or its values",
@@ -262,7 +269,7 @@ static void judge_autoscaler(struct judge *j, const struct value *hpa)
 	} else {
 		return;
 	}
-	report_object(j, "hpa", hpa, f);
+	report_object(j, "horizontalpodautoscalers", hpa, f);
 }
 
 /* The API refuses to evict a pod that two budgets select. */
@@ -305,33 +312,34 @@ static void judge_budget(struct judge *j, const struct value *budget)
 	const long long pods = judge_number(budget, "status.expectedPods");
 	const struct value *allowed =
 		condition_find(value_get(budget, "status"), "DisruptionAllowed");
-	const char *name = health_name_object(j->a, budget);
 	/* An operator may guard a primary this way, and move that role when its node is cordoned. */
 	const bool is_left_to_operator =
 		metadata_controller(budget) != NULL && !is_any_node_cordoned(j);
 
 	if (pods > 0 && judge_number(budget, "status.desiredHealthy") >= pods &&
 	    !is_left_to_operator)
-		JUDGE(j, BudgetBlocksDrain, WARNING, name,
-		      "the PodDisruptionBudget never allows an eviction, so nodes cannot be "
-		      "drained",
-		      "add a replica, or relax the budget");
+		JUDGE_ABOUT(j, "poddisruptionbudgets", budget, BudgetBlocksDrain, WARNING,
+			    "the PodDisruptionBudget never allows an eviction, so nodes cannot be "
+			    "drained",
+			    "add a replica, or relax the budget");
 	else if (find_rival(j, budget) != NULL)
-		JUDGE(j, BudgetBlocksDrain, WARNING, name,
-		      "several PodDisruptionBudgets select the same pods, so those cannot be "
-		      "evicted",
-		      "delete one, or narrow their selectors",
-		      .cause = metadata_namespace(j->a, budget));
+		JUDGE_ABOUT(j, "poddisruptionbudgets", budget, BudgetBlocksDrain, WARNING,
+			    "several PodDisruptionBudgets select the same pods, so those cannot be "
+			    "evicted",
+			    "delete one, or narrow their selectors",
+			    .cause = metadata_namespace(j->a, budget));
 	else if (value_is(value_get(allowed, "reason"), "SyncFailed"))
-		JUDGE(j, BudgetBlocksDrain, WARNING, name,
-		      "the PodDisruptionBudget cannot count its pods, so it allows no eviction",
-		      "give it a number as minAvailable", judge_text(j, allowed, "message"));
+		JUDGE_ABOUT(
+			j, "poddisruptionbudgets", budget, BudgetBlocksDrain, WARNING,
+			"the PodDisruptionBudget cannot count its pods, so it allows no eviction",
+			"give it a number as minAvailable", judge_text(j, allowed, "message"));
 	else if (pods > 0 && value_is(value_get(allowed, "status"), "False") &&
 		 judge_is_old(j, allowed, "lastTransitionTime") && is_any_node_cordoned(j))
-		JUDGE(j, BudgetBlocksDrain, WARNING, name,
-		      "the PodDisruptionBudget allows no eviction while its pods are not ready, so "
-		      "a drain waits",
-		      "repair those pods, or relax the budget");
+		JUDGE_ABOUT(j, "poddisruptionbudgets", budget, BudgetBlocksDrain, WARNING,
+			    "the PodDisruptionBudget allows no eviction while its pods are not "
+			    "ready, so "
+			    "a drain waits",
+			    "repair those pods, or relax the budget");
 }
 
 void judge_workloads(struct judge *j)
@@ -342,8 +350,6 @@ void judge_workloads(struct judge *j)
 	} kinds[] = {
 		{ "daemonsets", judge_daemon_set },
 		{ "statefulsets", judge_stateful_set },
-		{ "daemonsets", judge_held_update },
-		{ "statefulsets", judge_held_update },
 		{ "jobs", judge_job },
 		{ "cronjobs", judge_cron_job },
 		{ "helmcharts", judge_chart },

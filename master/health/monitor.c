@@ -211,13 +211,12 @@ static bool add_last_probes(struct health_monitor *m, struct arena *a, struct va
 
 /* From memory and the last periodic probes. */
 static struct findings judge_memory(struct health_monitor *m, struct arena *a,
-				    struct health_round *round, bool wants_wordings)
+				    struct health_round *round)
 {
 	struct health_input *in = begin_judgement(
 		m, a, round->with_workloads ? HEALTH_FOR_WORKLOADS : HEALTH_FOR_ALERTS);
 	struct findings found;
 
-	value_set(a, &in->facts, "wantsWordings", value_bool(wants_wordings));
 	round->has_probes = add_last_probes(m, a, &in->facts);
 	found = conclude_judgement(m, in);
 	round->cpu_us = in->judgement.cpu_us;
@@ -331,7 +330,7 @@ static struct full_result examine_all(struct health_monitor *m, struct arena *ke
 {
 	scoped_arena a = { 0 };
 	const struct findings quick =
-		judge_memory(m, &a, &(struct health_round){ .with_workloads = true }, false);
+		judge_memory(m, &a, &(struct health_round){ .with_workloads = true });
 	struct health_input *in = begin_judgement(m, &a, HEALTH_FOR_DOCTOR);
 	const struct value digest = judgement_run(&in->judgement, JUDGEMENT_DIGEST, &in->facts);
 	/* Only this thread changes it. */
@@ -341,7 +340,6 @@ static struct full_result examine_all(struct health_monitor *m, struct arena *ke
 
 	if (!is_for_person)
 		full_spare_services(&a, last, (uint64_t)value_integer(&digest), &in->facts);
-	value_set(&a, &in->facts, "wantsWordings", value_bool(true));
 	health_peers_add_facts(&a, &m->from, &in->facts);
 	ask_agents(m,
 		   (struct examination){ &a, .depth = HEALTH_DOCTOR, .keep_ms = KEEP_POD_MS,
@@ -420,7 +418,7 @@ static void make_report(struct health_monitor *m, uint64_t full_ticket)
 	struct health_round round = { .with_workloads = true };
 	scoped_arena a = { 0 };
 	scoped_buf metrics = { 0 };
-	struct findings found = judge_memory(m, &a, &round, true), shown;
+	struct findings found = judge_memory(m, &a, &round), shown;
 	struct value report;
 	struct store_status st;
 	uint64_t now_ms;
@@ -565,7 +563,7 @@ struct findings health_monitor_round(struct health_monitor *m, struct arena *a,
 	pthread_mutex_lock(&m->lock);
 	want_probes(m, watch_interval(round->for_ms));
 	pthread_mutex_unlock(&m->lock);
-	found = judge_memory(m, a, round, false);
+	found = judge_memory(m, a, round);
 	round->has_probes &= add_last_full(m, a, false, &found);
 	return found;
 }

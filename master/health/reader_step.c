@@ -6,22 +6,23 @@
 #include "master/health/reader_step.h"
 
 #include "base/array.h"
-#include "health/attribution.h"
+#include "health/health.h"
 
-enum reach { REACH_OBJECT, REACH_OBJECTS, REACH_NAMESPACE, REACH_CLUSTER };
-
-static enum reach find_reach(struct health_reader *r)
+/* False: the user may not even read the objects of the namespace. */
+static bool find_reach(struct health_reader *r, enum quotes *ret)
 {
 	static const char *const quoted[] = { "pods", "services", "configmaps", "events" };
 
+	*ret = QUOTES_CLUSTER;
 	if (r->is_administrator)
-		return REACH_CLUSTER;
+		return true;
+	*ret = QUOTES_OBJECTS;
 	for (size_t i = 0; i < ARRAY_SIZE(quoted); i++)
 		if (!r->may(r, "list", quoted[i], ""))
-			return REACH_OBJECT;
+			return false;
 	if (r->may(r, "get", "pods/log", "") && r->may(r, "list", "secrets", ""))
-		return REACH_NAMESPACE;
-	return REACH_OBJECTS;
+		*ret = QUOTES_SECRETS;
+	return true;
 }
 
 bool reader_is_admitted(struct arena *a, struct health_reader *r)
@@ -60,15 +61,15 @@ static bool is_wanted(struct health_reader *r, const struct finding *f, const ch
 	return f->resource[0] != '\0' && r->may(r, "list", f->resource, "");
 }
 
-static struct finding reword(struct arena *a, struct finding f, enum reach reach)
+static struct finding reword(struct arena *a, struct finding f, bool has_reach, enum quotes reach)
 {
-	struct finding_wording w = f.of_objects;
+	struct finding_words w = { f.text, f.advice, f.detail };
 
-	if (reach == REACH_CLUSTER)
+	if (reach == QUOTES_CLUSTER)
 		return f;
-	if (reach == REACH_NAMESPACE && f.of_namespace.text[0] != '\0')
-		w = f.of_namespace;
-	if (reach == REACH_OBJECT || w.text[0] == '\0') {
+	if (reach < f.quotes)
+		w = f.earlier[reach];
+	if (!has_reach || w.text[0] == '\0') {
 		w.text = arena_printf(a, "fails the check %s; you may not read all the evidence",
 				      check_rows[f.check].name);
 		w.advice = "see its events, or ask an administrator to run 'tripod doctor'";
@@ -93,7 +94,8 @@ void reader_note_gap(struct arena *a, struct findings *shown)
 
 struct findings reader_select(struct arena *a, struct health_reader *r, const struct findings *all)
 {
-	const enum reach reach = find_reach(r);
+	enum quotes reach;
+	const bool has_reach = find_reach(r, &reach);
 	struct findings shown = { 0 };
 	bool has_gap = false;
 
@@ -106,7 +108,7 @@ struct findings reader_select(struct arena *a, struct health_reader *r, const st
 		if (name == NULL || !is_wanted(r, f, name))
 			continue;
 		ARENA_GROW_BY_COUNT(a, shown.items, shown.count);
-		shown.items[shown.count++] = reword(a, *f, reach);
+		shown.items[shown.count++] = reword(a, *f, has_reach, reach);
 	}
 	if (has_gap || shown.count == READER_FINDINGS_MAX)
 		reader_note_gap(a, &shown);

@@ -151,6 +151,7 @@ void health_cases_check(const struct health_case *cases, size_t count)
 			buf_printf(&wrong, "case %td: '%s' instead of '%s'\n", c - cases, found,
 				   c->findings);
 		try_other_names(c->facts, &wrong);
+		health_check_secrecy(&facts, &wrong);
 		for (size_t i = 0; i < value_member_count(&facts); i++)
 			try_other_types(&facts, &value_member_at(&facts, i)->value);
 	}

@@ -18,6 +18,8 @@ struct health_case {
 	const char *words;    /* The report has them; NULL: any. */
 };
 void health_cases_check(const struct health_case *cases, size_t count);
+/* Adds a line for each finding that would show a reader words from facts that are not for them. */
+void health_check_secrecy(const struct value *facts, struct buf *wrong);
 
 struct value health_case_parse(struct arena *a, const char *members);
 /* The findings as above, or the whole report if it lacks the words. */

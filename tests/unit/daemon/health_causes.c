@@ -149,7 +149,8 @@ TEST(health, finds_ingresses_that_route_otherwise_than_meant)
 	"nodes: [" READY_NODE("a") ", " READY_NODE(                                                \
 		"b") "], persistentvolumeclaims: [{" X                                             \
 		     "spec: {volumeName: d, resources: {requests: {storage: 2Gi}}}}], "            \
-		     "persistentvolumes: [{metadata: {name: d}, spec: {accessModes: "              \
+		     "persistentvolumes: [{metadata: {name: d}, spec: {claimRef: {namespace: s, "  \
+		     "name: x}, accessModes: "                                                     \
 		     "[ReadWriteOnce], " volume "}}]"
 #define CLAIM "persistentVolumeClaim: {claimName: x}"
 #define EXTERNAL(address, port)                                                                    \

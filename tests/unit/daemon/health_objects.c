@@ -239,7 +239,7 @@ static const struct health_case workloads[] = {
 	{ OBJECTS("storageclasses: [], persistentvolumeclaims: [{metadata: {namespace: s, name: x, "
 		  "uid: u, creationTimestamp: " OLD
 		  "}, status: {phase: Pending}}], replicatedvolumes: [{metadata: {name: pvc-u}, "
-		  "status: {phase: Pending}}]"),
+		  "status: {phase: Pending, claim: s/x}}]"),
 	  "warning volume s/x", "until two nodes have a copy" },
 	{ OBJECTS(CLAIM("storageClassName: c") ", persistentvolumes: [{spec: {storageClassName: "
 					       "c}, status: {phase: Released}}]"),

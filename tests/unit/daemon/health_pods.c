@@ -110,7 +110,7 @@ TEST(health, explains_starts_and_evictions_by_their_causes)
 #define LISTENS(address)                                                                           \
 	", machines: [{name: a, pods: {x: {sockets: [{kind: TCP, port: 81, address: " address      \
 	"}]}}}]"
-#define LOG ", logs: {x: \"one\\nno such host\\n\\npermission denied\\nbye\\n\"}"
+#define LOG ", logs: {s/x: \"one\\nno such host\\n\\npermission denied\\nbye\\n\"}"
 
 TEST(health, explains_probes_and_only_quotes_logs)
 {

@@ -66,7 +66,7 @@ TEST(health, needs_little_memory_for_large_objects)
 		  ", ownerReferences: [{kind: CronJob, uid: c, controller: true}]}, " IS(
 			  "Failed", "True") "},>]}" },
 		{ "pods and their log",
-		  "logs: {x: a~}, objects: {pods: [<{" X "spec: {nodeName: a}, status: {phase: "
+		  "logs: {s/x: a~}, objects: {pods: [<{" X "spec: {nodeName: a}, status: {phase: "
 		  "Running, conditions: [{type: Ready, status: 'False'}]}},>]}" },
 		{ "pods and policies",
 		  "objects: {networkpolicies: [<{" X
@@ -234,7 +234,7 @@ TEST(health, shows_no_password_of_a_text_that_it_cuts)
 {
 	scoped_arena a = { 0 };
 	struct value facts = expand_facts(
-		&a, "logs: {x: 'unauthorized sql://u:~@db'}, objects: {pods: [{" X
+		&a, "logs: {s/x: 'unauthorized sql://u:~@db'}, objects: {pods: [{" X
 		    "spec: {nodeName: a}, status: {phase: Running, conditions: [{type: Ready, "
 		    "status: 'False', lastTransitionTime: " OLD "}]}}]}, custom: {" X
 		    "status: {conditions: [{type: Ready, status: 'False', message: 'at "

@@ -25,7 +25,7 @@
 	"{" META(ns, "p", OWNED) "spec: {nodeName: a}, status: {phase: Running, "                  \
 				 "containerStatuses: [{name: c, state: {waiting: {reason: "        \
 				 "CrashLoopBackOff}}, lastState: {terminated: {exitCode: 1}}}]}},"
-#define LOGGED(pods, line) "objects: {pods: [" pods "]}, logs: {u: 'error: " line "'}"
+#define LOGGED(pods, line) "objects: {pods: [" pods "]}, logs: {shop/u: 'error: " line "'}"
 #define ORDERED(error)                                                                             \
 	"objects: {acme: [{data: {status.json: '{\"names\": {\"h\": {\"used\": true, \"error\": "  \
 	"\"" error "\"}}}'}}], events: [{metadata: {namespace: shop}, type: Warning, reason: "     \
@@ -64,9 +64,8 @@ static void check_reader(const struct reader_case *c)
 	struct test_reader t = { { "shop", c->resource ?: "", c->name ?: "", .may = has_right },
 				 c->rights };
 	scoped_arena a = { 0 };
-	const char *text = arena_printf(
-		&a, "{nowMs: 3600000, wantsWordings: true, status: {hasLeader: true}, %s}",
-		c->facts);
+	const char *text =
+		arena_printf(&a, "{nowMs: 3600000, status: {hasLeader: true}, %s}", c->facts);
 	struct findings all;
 	struct value facts;
 
@@ -93,7 +92,8 @@ TEST(health, readers_learn_only_what_they_may_read)
 	static const char selector[] = "objects: {pods: [], services: [" SERVICE("shop") "]}";
 	static const char own_log[] = LOGGED(CRASHES("shop"), "own line");
 	static const char log[] = LOGGED(CRASHES("shop"), "private");
-	static const char claimed_log[] = LOGGED(CRASHES("other") CRASHES("shop"), "private");
+	static const char claimed_log[] =
+		"objects: {pods: [" CRASHES("other") CRASHES("shop") "]}, logs: {other/u: private}";
 	static const char deleted[] = "deletions: [{resource: secrets, " META(
 		"shop", "s", "finalizers: [f], deletionTimestamp: '1970-01-01T00:00:00Z'") "}]";
 	static const char volume[] =
@@ -109,7 +109,25 @@ TEST(health, readers_learn_only_what_they_may_read)
 		"private, name: tls}}], ingresses: [{" META(
 			"shop", "site",
 			"") "spec: {ingressClassName: tripod, tls: [{secretName: tls}]}}]}";
+	/* An EndpointSlice may name the uid of any pod. */
+	static const char claimed_pod[] = "objects: {services: [{" META(
+		"shop", "web",
+		"") "spec: {ports: [{port: 80, targetPort: 80, protocol: TCP}]}}], "
+		    "endpointslices: [{" META("shop", "e",
+					      "labels: {kubernetes.io/service-name: "
+					      "web}") "endpoints: [{addresses: "
+						      "[1.2.3.4], conditions: "
+						      "{ready: true}, targetRef: "
+						      "{uid: otherp}}]}], "
+						      "pods: [{" META("other", "p",
+								      "") "spec: {nodeName: "
+									  "a, containers: "
+									  "[{ports: "
+									  "[{containerPort: "
+									  "80, protocol: "
+									  "UDP}]}]}}]}";
 	static const struct reader_case cases[] = {
+		{ claimed_pod, EDIT, none },
 		{ volume, VIEW "persistentvolumeclaims ", "no node with a current copy" },
 		{ volume, VIEW "persistentvolumeclaims ", "no recent backup" },
 		{ event, VIEW, "the warning PortInUse", "services", "web" },
