@@ -8,6 +8,7 @@
  *   SECRETS     of NodeStageVolume, then of NodePublishVolume
  *   TOKENS      for the audiences that the driver requests
  *   TURN        wait for other operations on the volume
+ *   RECORD      wait until the record is on the disk: after a power cut, only it says what to undo
  *   STAGE, EXPAND if the claim became larger, PUBLISH
  *
  * A volume that is still mounted from an earlier run is not published again, unless the driver requires
@@ -42,6 +43,7 @@ enum {
 	PUBLISH_SECRET,
 	TOKENS,
 	TURN,
+	RECORD,
 	STAGE,
 	EXPAND_STAGED,
 	PUBLISH,
@@ -331,7 +333,7 @@ void csi_mount_await(struct csi_mounts *m, const struct value *pod, const char *
 	if (staging == NULL || staging->manner == 0 || staging->next_pod != 0 ||
 	    staging->manner != hash_manner(m, pod, pod_volume, spec))
 		return;
-	e = csi_record_save(m, csi_volume_directory(&a, m->config.kubelet, &v), &v);
+	e = csi_record_save(m, csi_volume_directory(&a, m->config.kubelet, &v), &v, false);
 	if (e == NULL)
 		staging->next_pod = hash_bytes(BYTES_STR(v.pod));
 }
@@ -560,12 +562,32 @@ static bool expand_volume(struct csi_mount *c, uint32_t abilities)
 
 /* ---- the sequence ---- */
 
-static struct err *write_record(struct csi_mount *c)
+static void begin_calls(struct csi_mount *c)
 {
-	const char *directory = csi_volume_directory(&c->arena, c->all->config.kubelet, &c->volume);
+	c->state = c->volume.staged && !disk_is_mount(c->path) ? STAGE : PUBLISH;
+	if (c->state == STAGE && take_staged(c))
+		c->state = EXPAND_STAGED;
+	tick_mount(c);
+}
 
-	c->had_record = access(arena_printf(&c->arena, "%s/vol_data.json", directory), F_OK) == 0;
-	return csi_record_save(c->all, directory, &c->volume);
+static void write_record(struct loop_job *job)
+{
+	struct csi_mount *c = container_of(job, struct csi_mount, job);
+	scoped_arena a = { 0 };
+	const char *directory = csi_volume_directory(&a, c->all->config.kubelet, &c->volume);
+
+	c->had_record = access(arena_printf(&a, "%s/vol_data.json", directory), F_OK) == 0;
+	c->job_error = csi_record_save(c->all, directory, &c->volume, true);
+}
+
+static void on_record(struct loop_job *job)
+{
+	struct csi_mount *c = container_of(job, struct csi_mount, job);
+
+	if (c->job_error != NULL)
+		finish_mount(c, c->job_error);
+	else
+		begin_calls(c);
 }
 
 /* The volume is mounted already, by an earlier run. */
@@ -616,15 +638,12 @@ static void begin_driver_calls(struct csi_mount *c, const struct csi_driver *d)
 		finish_mount(c, err_new(ERR_CANCELED, "the volume is not mounted any more"));
 		return;
 	}
-	e = c->again ? NULL : write_record(c);
-	if (e != NULL) {
-		finish_mount(c, e);
+	if (c->again) {
+		begin_calls(c);
 		return;
 	}
-	c->state = c->volume.staged && !disk_is_mount(c->path) ? STAGE : PUBLISH;
-	if (c->state == STAGE && take_staged(c))
-		c->state = EXPAND_STAGED;
-	tick_mount(c);
+	c->state = RECORD;
+	loop_job_submit(config->loop, &c->job, write_record, on_record);
 }
 
 static void on_turn(struct csi_turn *turn)

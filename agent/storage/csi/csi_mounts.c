@@ -136,14 +136,26 @@ size_t csi_records_read(struct arena *a, const char *kubelet, const char *pod,
 }
 
 struct err *csi_record_save(const struct csi_mounts *m, const char *directory,
-			    const struct csi_volume *v)
+			    const struct csi_volume *v, bool durably)
 {
 	scoped_free char *path = mem_printf("%s/vol_data.json", directory);
 	scoped_buf text = { 0 };
 
 	TRY(dir_make(directory, 0750));
 	csi_record_write(&text, v, m->config.node);
-	return file_replace(path, buf_bytes(&text), 0600);
+	return (durably ? file_replace_durably : file_replace)(path, buf_bytes(&text), 0600);
+}
+
+struct err *csi_record_link(const char *from, const char *directory)
+{
+	scoped_arena a = { 0 };
+	const char *path = arena_printf(&a, "%s/vol_data.json", directory);
+
+	TRY(dir_make(directory, 0750));
+	if ((unlink(path) != 0 && errno != ENOENT) ||
+	    link(arena_printf(&a, "%s/vol_data.json", from), path) != 0)
+		return err_errno(errno, "cannot keep the record of %s in %s", from, directory);
+	return NULL;
 }
 
 struct err *csi_record_remove(const char *directory)

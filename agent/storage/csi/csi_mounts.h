@@ -94,6 +94,8 @@ struct csi_mount {
 	struct csi_expand expand;
 	struct client_call api;
 	struct buf body;
+	struct loop_job job; /* Writes the record. */
+	struct err *job_error;
 	struct loop_timer timer;
 	struct loop_post post;
 };
@@ -177,8 +179,11 @@ bool csi_unstage_is_pending(const struct csi_mounts *m, const char *unique_name)
 void csi_unstages_open(struct csi_mounts *m, const struct csi_volume *volumes, size_t count);
 void csi_unstages_close(struct csi_mounts *m); /* csi_mounts_try_close follows. */
 
+/* `durably` waits for the disk, so it is for a job. Without it, a power cut may leave the record empty. */
 struct err *csi_record_save(const struct csi_mounts *m, const char *directory,
-			    const struct csi_volume *v) MUST_CHECK;
+			    const struct csi_volume *v, bool durably) MUST_CHECK;
+/* Gives the record in `from` a second name. Its content is on the disk already, so this need not wait. */
+struct err *csi_record_link(const char *from, const char *directory) MUST_CHECK;
 /* Also the directory, if it is empty then. */
 struct err *csi_record_remove(const char *directory) MUST_CHECK;
 /* Reads the records in the subdirectories. */

@@ -165,7 +165,8 @@ struct err *csi_unstage_later(struct csi_mounts *m, const struct csi_volume *v)
 
 	if (staging != NULL)
 		*staging = (struct csi_staging){ 0 };
-	TRY(csi_record_save(m, csi_volume_unstage_directory(&a, m->config.kubelet, v), v));
+	TRY(csi_record_link(csi_volume_directory(&a, m->config.kubelet, v),
+			    csi_volume_unstage_directory(&a, m->config.kubelet, v)));
 	if (m->stopping)
 		return NULL; /* The next agent finds the record. */
 	if (u == NULL) {

@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/storage/san/iscsi_record.h"
@@ -278,7 +279,7 @@ static struct err *attach_fc(struct attach *t, const char **ret)
 
 /* ---- records ---- */
 
-struct err *san_reserve(const char *pod_dir, const struct san_disk *d)
+static struct err *write_record(const char *pod_dir, const struct san_disk *d, bool durably)
 {
 	scoped_free char *directory = mem_printf("%s/san", pod_dir);
 	scoped_free char *path = mem_printf("%s/%s", directory, d->volume);
@@ -286,7 +287,16 @@ struct err *san_reserve(const char *pod_dir, const struct san_disk *d)
 
 	TRY(dir_make(directory, 0700));
 	san_record_write(&text, d);
-	return file_replace(path, buf_bytes(&text), 0600);
+	return (durably ? file_replace_durably : file_replace)(path, buf_bytes(&text), 0600);
+}
+
+/* The loop must not wait for the disk, so it leaves a record alone that san_attach may have synced. */
+struct err *san_reserve(const char *pod_dir, const struct san_disk *d)
+{
+	scoped_free char *path = mem_printf("%s/san/%s", pod_dir, d->volume);
+	struct stat st;
+
+	return stat(path, &st) == 0 && st.st_size > 0 ? NULL : write_record(pod_dir, d, false);
 }
 
 struct err *san_attach(struct arena *a, const struct scsi_roots *r, const char *pod_dir,
@@ -298,7 +308,8 @@ struct err *san_attach(struct arena *a, const struct scsi_roots *r, const char *
 	const char *disk = "";
 	struct err *e;
 
-	TRY(san_reserve(pod_dir, d));
+	/* After a power cut, only the record says which session to end. */
+	TRY(write_record(pod_dir, d, true));
 	pthread_mutex_lock(lock);
 	e = d->is_fc ? attach_fc(&t, &disk) : attach_iscsi(&t, &disk);
 	pthread_mutex_unlock(lock);
