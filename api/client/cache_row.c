@@ -31,7 +31,7 @@ static int64_t time_seconds(struct bytes b)
 	struct wire_field f;
 
 	while (wire_next(&w, &f))
-		if (f.number == NUMBER_OF(Time, seconds))
+		if (f.number == NUMBER_OF(Time, seconds) && f.type == WIRE_VARINT)
 			return (int64_t)f.varint;
 	return 0;
 }
