@@ -2,9 +2,8 @@
 /*
  * step: creates the row of an object from its stored bytes, without decoding the object.
  *
- * Built-in kinds are stored as protobuf with the field numbers of Kubernetes (generated.proto of
- * k8s.io/api): ObjectMeta is field 1 of every kind; spec and status of a Pod are 2 and 3. Custom
- * resources are stored as JSON and parsed; there are fewer of them.
+ * Built-in kinds are stored as protobuf, of which only a few fields are read. Custom resources are
+ * stored as JSON and parsed; there are fewer of them.
  *
  * First all fields are collected as views, then they are copied into one allocation together with
  * the row. After malformed bytes, the row contains what was read before them.
@@ -36,7 +35,6 @@ static int64_t time_seconds(struct bytes b)
 	return 0;
 }
 
-/* v1.PodCondition: type 1, status 2, lastTransitionTime 4. */
 static void read_condition(struct bytes b, struct parts *p)
 {
 	struct wire w = wire_open(b);
@@ -59,7 +57,6 @@ static void read_condition(struct bytes b, struct parts *p)
 	p->ready_since_s = time_seconds(since);
 }
 
-/* v1.PodSpec: nodeName 10. v1.PodStatus: phase 1, conditions 2. */
 static void read_pod(struct bytes spec, struct bytes status, struct parts *p)
 {
 	struct wire w = wire_open(status);
@@ -74,7 +71,7 @@ static void read_pod(struct bytes spec, struct bytes status, struct parts *p)
 	}
 }
 
-/* v1.NodeStatus: conditions 4, with the same field numbers as PodCondition. */
+/* The conditions of a node have the same field numbers as those of a pod. */
 static void read_node(struct bytes status, struct parts *p)
 {
 	struct wire w = wire_open(status);
@@ -85,7 +82,6 @@ static void read_node(struct bytes status, struct parts *p)
 			read_condition(f.payload, p);
 }
 
-/* The status of a PersistentVolume or PersistentVolumeClaim: phase 1. */
 static void read_phase(struct bytes status, const char *ready, struct parts *p)
 {
 	struct wire w = wire_open(status);

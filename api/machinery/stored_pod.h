@@ -10,7 +10,6 @@
 /* A view of spec.nodeName. Empty if the pod is not bound, or not stored as protobuf. */
 static inline struct bytes stored_pod_node_name(struct bytes stored)
 {
-	/* v1.Pod: spec 2. v1.PodSpec: nodeName 10. */
 	return wire_first_payload(
 		wire_first_payload(codec_envelope_message(stored), NUMBER_OF(Pod, spec)),
 		NUMBER_OF(PodSpec, nodeName));
@@ -19,7 +18,6 @@ static inline struct bytes stored_pod_node_name(struct bytes stored)
 /* A view of status.podIP. Empty if the pod has none, or is not stored as protobuf. */
 static inline struct bytes stored_pod_address(struct bytes stored)
 {
-	/* v1.Pod: status 3. v1.PodStatus: podIP 6. */
 	return wire_payload(wire_payload(codec_envelope_message(stored), NUMBER_OF(Pod, status)),
 			    NUMBER_OF(PodStatus, podIP));
 }

@@ -39,7 +39,6 @@ static void set_usage(struct arena *a, struct value *object, uint64_t cpu_nano, 
 		quantity_value_of(a, (__int128)memory_kib * 1024 * 1000000000, QUANTITY_BINARY_SI));
 }
 
-/* ObjectMeta.labels is field 11, a map of strings. */
 static void copy_labels(struct arena *a, struct bytes metadata, struct value *meta)
 {
 	struct wire w = wire_open(metadata);
@@ -128,7 +127,6 @@ static void set_containers(struct arena *a, struct value *metrics,
 	}
 }
 
-/* Pod: status 3 with phase 1. */
 static bool make_pod_metrics(struct api_request *r, const struct store_kv *kv, struct value *ret)
 {
 	struct bytes stored = store_kv_value(kv), pod = codec_envelope_message(stored);

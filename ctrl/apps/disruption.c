@@ -457,10 +457,7 @@ static bool same_to_budgets(const struct cache_row *old, const struct cache_row 
 	       cache_same_labels_and_spec(old, row);
 }
 
-/*
- * For pod_enqueue_selecting. PodDisruptionBudget.spec is 2, its selector 2 with matchLabels 1. Without a
- * selector it matches no Pod.
- */
+/* For pod_enqueue_selecting. A budget without a selector matches no Pod. */
 static struct bytes read_label(struct bytes budget, struct bytes unused)
 {
 	struct bytes spec =

@@ -46,7 +46,6 @@ static struct err *stale_disruption_reconcile(struct reconcile *rc)
 	return NULL;
 }
 
-/* Pod.status is 3, PodStatus.conditions 2, PodCondition.type 1 and status 2. */
 static bool is_target(const struct cache_row *pod)
 {
 	struct wire w = wire_open(wire_payload(cache_message(pod), NUMBER_OF(Pod, status)));

@@ -173,7 +173,6 @@ static struct err *cluster_role_reconcile(struct reconcile *rc)
 	return NULL;
 }
 
-/* ClusterRole.aggregationRule is field 3. */
 static bool has_aggregation_rule(const struct cache_row *role)
 {
 	return wire_payload(cache_message(role), NUMBER_OF(ClusterRole, aggregationRule)).len > 0;

@@ -136,7 +136,6 @@ struct value autoscaling_selectors_find(struct reconcile *rc, const struct selec
 	for (const struct cache_row *p =
 		     cache_selected(reconcile_kind(rc, KIND_POD), rc->ns, pods, &at);
 	     p != NULL; p = cache_next(&at), arena_reset(&scratch)) {
-		/* Pod.metadata is field 1, its labels 11, with key 1 and value 2. */
 		struct wire w = wire_open(wire_payload(cache_message(p), NUMBER_OF_METADATA));
 		struct wire_field f;
 

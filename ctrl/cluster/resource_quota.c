@@ -230,8 +230,7 @@ static void add_device_claim(struct counting *c, void *count, struct arena *scra
 				      pod == NULL ? NULL : cache_read(scratch, pod));
 }
 
-/* Decodes one object at a time, since a tree is many times larger than its protobuf. The items of
- * every list are field 2. */
+/* Decodes one object at a time, since a tree is many times larger than its protobuf. */
 static struct err *add_objects(struct counting *c, void *count, const struct resource *r,
 			       struct bytes answer)
 {
@@ -424,8 +423,6 @@ static void enqueue_quota(struct enqueue *e, const struct cache_row *old,
 		enqueue_key(e, row->ns, row->name);
 }
 
-/* Pod.status is field 3, with containerStatuses 8 and initContainerStatuses 10; of these, allocatedResources
- * is 10 and resources 11. */
 static void write_status_resources(const struct cache_row *pod, struct buf *out)
 {
 	struct wire status = wire_open(wire_payload(cache_message(pod), NUMBER_OF(Pod, status)));

@@ -40,7 +40,6 @@ static void free_list(struct shared_list *l)
 
 /* ---- answers ---- */
 
-/* All lists have their objects in field 2, whose name is field 1 of the metadata, field 1. */
 static void split_list(struct shared_list *l, struct bytes body)
 {
 	struct codec_envelope envelope;

@@ -5,7 +5,6 @@
 #include "api/machinery/codec/wire.h"
 #include "proto/out/k8s_numbers.h"
 
-/* v1.Pod: spec 2; PodSpec: resourceClaims 39. */
 bool claim_user_has_entries(const struct cache_row *pod)
 {
 	return wire_payload(wire_payload(cache_message(pod), NUMBER_OF(Pod, spec)),

@@ -14,7 +14,6 @@
 #include "ctrl/devices/device_taints.h"
 #include "proto/out/k8s_numbers.h"
 
-/* ResourceSlice: spec 2; ResourceSliceSpec: pool 2; ResourcePool: name 1. */
 static struct bytes read_pool_name(struct bytes stored, struct bytes unused)
 {
 	(void)unused;

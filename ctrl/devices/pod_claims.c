@@ -220,7 +220,6 @@ static void enqueue_naming(struct enqueue *e, const struct cache_row *named, boo
 	}
 }
 
-/* ResourceClaim: status 3; ResourceClaimStatus: allocation 1. */
 static bool is_allocated(const struct cache_row *claim)
 {
 	return claim != NULL &&

@@ -52,7 +52,6 @@ struct spread {
 
 /* ---- nodes ---- */
 
-/* v1.Node: status 3; NodeStatus: allocatable 2, a map of quantities, whose text is field 1. */
 static int64_t read_cpu(const struct cache_row *node)
 {
 	struct wire w = wire_open(wire_payload(cache_message(node), NUMBER_OF(Node, status)));

@@ -27,7 +27,6 @@ static bool selects_by_tree(const struct cache_row *service, const struct cache_
 
 bool service_selects(const struct cache_row *service, const struct cache_row *pod)
 {
-	/* Service.spec is 2, ServiceSpec.selector 2. */
 	struct wire w = wire_open(wire_payload(cache_message(service), NUMBER_OF(Service, spec)));
 	struct bytes meta = wire_payload(cache_message(pod), NUMBER_OF_METADATA);
 	struct bytes value;
@@ -70,7 +69,6 @@ static bool same_endpoint(const struct cache_row *old, const struct cache_row *r
 	struct bytes was = wire_payload(cache_message(old), NUMBER_OF(Pod, status));
 	struct bytes is = wire_payload(cache_message(row), NUMBER_OF(Pod, status));
 
-	/* PodStatus.podIP is 6, podIPs 12. */
 	return strcmp(old->uid, row->uid) == 0 && old->ready == row->ready &&
 	       old->deleting == row->deleting && pod_is_ended(old) == pod_is_ended(row) &&
 	       bytes_eq(wire_payload(was, NUMBER_OF(PodStatus, podIP)),

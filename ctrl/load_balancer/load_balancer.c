@@ -339,7 +339,6 @@ static void assign_node_addresses(struct assignment *w, struct load_balancer *l)
 		l->refused = "no node that serves load balancers has an address of its IP family";
 }
 
-/* PortStatus.port is field 1. */
 static int64_t read_port_number(struct bytes status)
 {
 	struct wire fields = wire_open(status);
@@ -351,7 +350,6 @@ static int64_t read_port_number(struct bytes status)
 	return 0;
 }
 
-/* LoadBalancerIngress.ports is field 4, PortStatus.protocol 2. */
 static void reserve_ports(struct assignment *w, struct bytes ingress)
 {
 	struct wire fields = wire_open(ingress);
@@ -405,7 +403,6 @@ static void keep_addresses(struct assignment *w, struct load_balancer *l)
 		port_claims_keep(&w->ports, &l->balancer);
 }
 
-/* Service.status is field 3; loadBalancer, ingress and ip are each field 1. */
 static void reserve_skipped(struct assignment *w, const struct cache_row *service)
 {
 	struct wire ingress = wire_open(

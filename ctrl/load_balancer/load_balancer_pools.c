@@ -127,7 +127,6 @@ static void read_sharing(struct arena *a, struct balancer *b)
 	}
 }
 
-/* Service.spec is field 2, ServiceSpec.type 4. */
 bool balancer_has_type(struct bytes service)
 {
 	return bytes_eq_str(wire_payload(wire_payload(service, NUMBER_OF(Service, spec)),

@@ -40,7 +40,6 @@ static bool mentions(struct bytes encoded, const char *text)
 	return encoded.len > 0 && memmem(encoded.data, encoded.len, text, strlen(text)) != NULL;
 }
 
-/* v1.Pod and v1.Node: metadata 1, spec 2. */
 static bool may_ask_for_fencing(const struct cache_row *pod)
 {
 	return mentions(wire_payload(cache_message(pod), NUMBER_OF_METADATA), FENCING_ANNOTATION);

@@ -27,7 +27,6 @@ struct pool {
 	bool *used;
 };
 
-/* Node.spec is field 2, NodeSpec.podCIDR 1. */
 static struct bytes pod_cidr(const struct cache_row *node)
 {
 	return wire_payload(wire_payload(cache_message(node), NUMBER_OF(Node, spec)),
@@ -55,7 +54,7 @@ static void mark_used(struct arena *a, struct pool *p, struct bytes cidr)
 	memset(p->used + first, true, count);
 }
 
-/* NodeSpec.podCIDRs is 7; its first value is podCIDR. */
+/* The first of podCIDRs is also podCIDR. */
 static void mark_node(struct arena *a, struct pool *pools, const struct cache_row *node)
 {
 	struct wire w = wire_open(wire_payload(cache_message(node), NUMBER_OF(Node, spec)));

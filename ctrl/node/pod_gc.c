@@ -195,7 +195,6 @@ struct ended_pod {
 	bool evicted;
 };
 
-/* Pod.status is field 3, its reason 4. */
 static bool is_evicted(const struct cache_row *pod)
 {
 	return pod->phase == POD_FAILED &&

@@ -7,7 +7,6 @@
 #include "ctrl/core/controller.h"
 #include "proto/out/k8s_numbers.h"
 
-/* VolumeAttachment: spec 2; its source 2 (persistentVolumeName 1) and nodeName 3. */
 static inline struct bytes attachment_volume(const struct cache_row *row)
 {
 	return wire_payload(

@@ -19,7 +19,6 @@
 #define PAUSE_MS      100
 #define PAUSE_OBJECTS 200
 
-/* PersistentVolumeClaimStatus: conditions 4; their type 1, status 2. */
 static bool is_recorded(struct bytes status, bool unused)
 {
 	struct wire w = wire_open(status);
@@ -39,7 +38,6 @@ static bool is_recorded(struct bytes status, bool unused)
 	return false;
 }
 
-/* PersistentVolumeClaim: status 3; its phase 1. */
 static void update_claim(struct reconcile *rc, const struct cache_row *row, bool unused)
 {
 	const struct bytes status =

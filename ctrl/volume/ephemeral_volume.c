@@ -76,10 +76,7 @@ static struct err *ephemeral_volume_reconcile(struct reconcile *rc)
 	return NULL;
 }
 
-/*
- * Few Pods have such a volume. v1.Pod: spec 2; PodSpec: volumes 1; Volume: volumeSource 2;
- * VolumeSource: ephemeral 29.
- */
+/* Few Pods have such a volume. */
 static bool has_ephemeral(const struct cache_row *pod)
 {
 	struct wire w = wire_open(wire_payload(cache_message(pod), NUMBER_OF(Pod, spec)));

@@ -93,7 +93,6 @@ static void enqueue_node_of(struct enqueue *e, const struct cache_row *old,
 	enqueue_key(e, "", node);
 }
 
-/* v1.Node: status 3; NodeStatus: volumesInUse 9, volumesAttached 10. */
 static void enqueue_with_volumes(struct enqueue *e, const struct cache_row *old,
 				 const struct cache_row *row)
 {

@@ -151,10 +151,7 @@ bool volume_may_be_of_class(const struct cache_row *volume, const struct cache_r
 	       has_beta_class(volume) || has_beta_class(claim);
 }
 
-/*
- * Excludes most volumes, which are bound or have another class, without decoding them.
- * PersistentVolume.spec is field 2, PersistentVolumeSpec.claimRef 4, ObjectReference.name 3.
- */
+/* Excludes most volumes, which are bound or have another class, without decoding them. */
 static bool is_excluded(const struct cache_row *volume, const struct cache_row *claim, bool delayed)
 {
 	struct bytes ref =

@@ -3,8 +3,7 @@
  * step: finds the Pods that use a claim.
  *
  * Each claim that waits or is being deleted checks all Pods of its namespace, so this reads the
- * stored protobuf without decoding it. v1.Pod: metadata 1, spec 2; PodSpec: volumes 1; Volume: name
- * 1, volumeSource 2; VolumeSource: persistentVolumeClaim 10 (claimName 1), ephemeral 29.
+ * stored protobuf without decoding it.
  */
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/wire.h"
@@ -44,7 +43,6 @@ enum claim_use volume_use(const struct cache_row *pod, const char *claim)
 	return CLAIM_UNUSED;
 }
 
-/* metav1.ObjectMeta: deletionTimestamp 9, deletionGracePeriodSeconds 10. */
 static bool is_shut_down(struct bytes pod)
 {
 	struct wire w = wire_open(wire_payload(pod, NUMBER_OF_METADATA));
@@ -65,7 +63,6 @@ bool volume_pod_is_shut_down(const struct cache_row *pod)
 	return is_shut_down(cache_message(pod));
 }
 
-/* ObjectMeta: name 1. */
 void volume_claims_named(struct arena *a, struct bytes pod, struct map *held)
 {
 	struct bytes spec = wire_payload(pod, NUMBER_OF(Pod, spec)),
@@ -94,7 +91,6 @@ void volume_claims_named(struct arena *a, struct bytes pod, struct map *held)
 	}
 }
 
-/* PodSpec: nodeName 10. */
 void volume_claims_held(struct arena *a, struct bytes pod, struct map *held)
 {
 	if (wire_payload(wire_payload(pod, NUMBER_OF(Pod, spec)), NUMBER_OF(PodSpec, nodeName))
@@ -102,7 +98,6 @@ void volume_claims_held(struct arena *a, struct bytes pod, struct map *held)
 		volume_claims_named(a, pod, held);
 }
 
-/* v1.PodList: items 2. */
 struct err *volume_claims_held_in_list(struct arena *a, struct bytes list, struct map *held)
 {
 	struct wire w = wire_open(codec_envelope_message(list));

@@ -68,7 +68,6 @@ static inline struct err *write_nested(struct json_out *w, struct type t,
 	return write_message(w, type_of_field(t, f), b);
 }
 
-/* {seconds = 1, nanos = 2} */
 static OWN_FRAME struct err *write_time(struct json_out *w, struct bytes b, bool micro)
 {
 	struct wire wire = wire_open(b);

@@ -45,9 +45,8 @@ static int64_t read_time(struct bytes message)
 }
 
 /*
- * When the API server last wrote the object, in seconds; 0: unknown. ObjectMeta: creationTimestamp
- * = 8, managedFields = 17 with the time in field 4. The Event's own timestamps come from the
- * sender, whose clock may be wrong.
+ * When the API server last wrote the object, in seconds; 0: unknown. The Event's own timestamps
+ * come from the sender, whose clock may be wrong.
  */
 static int64_t last_written_s(struct bytes object)
 {

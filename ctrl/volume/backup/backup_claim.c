@@ -252,7 +252,7 @@ const char *backup_repository_name(struct arena *a, const char *claim_uid, const
 	return arena_printf(a, VOLUME_REPOSITORY_PREFIX "%s-%s", claim_uid, epoch);
 }
 
-/* From the name of a stored Secret: metadata 1, and there name 1. An epoch has no hyphen. */
+/* From the name of a stored Secret. An epoch has no hyphen. */
 static struct bytes read_claim_uid(struct bytes secret, struct bytes prefix)
 {
 	const struct bytes name =

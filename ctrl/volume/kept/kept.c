@@ -359,7 +359,6 @@ enum kept_state kept_reconcile(struct reconcile *rc, bool is_reclaimed)
 	return state;
 }
 
-/* v1.PersistentVolumeClaim: spec 2, and there volumeName 3. */
 void kept_enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 			   const struct cache_row *row)
 {

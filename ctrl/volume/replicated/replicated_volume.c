@@ -522,7 +522,6 @@ static void enqueue_of_volume(struct enqueue *e, const struct cache_row *old,
 	kept_enqueue_of_volume(e, old, row);
 }
 
-/* v1.PersistentVolumeClaim: spec 2, and there volumeName 3. */
 static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 			     const struct cache_row *row)
 {
