@@ -1,8 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: identifies entries for the comparison of histories, by the log and by STORE_TERMS_FILE.
+ * io: describes an entry of this member's log, so that another member can tell whether it has the same.
  *
- * That file is not synced, and errors are ignored: without it, only fewer entries can be compared.
+ * In Raft, index and term identify an entry. That ends when a majority is rolled back, for example to
+ * snapshots of its disks: it then writes other entries with the same index and term. So a *point*
+ * (struct log_point) adds two checksums: one of the last commands up to the entry, and one of the first
+ * entries of its term. history_compare judges two points of the same index.
+ *
+ * An entry that has left the log has no commands to sum up. A checksum or term of 0 therefore means
+ * "unknown", which neither confirms nor contradicts anything. STORE_TERMS_FILE keeps the terms and their
+ * checksums beyond the log. That file is not synced, and errors are ignored: without it, only fewer
+ * entries can be compared.
  */
 #include "base/crc32c.h"
 #include "store/repair/repair.h"

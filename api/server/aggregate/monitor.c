@@ -38,6 +38,14 @@
 #define ATTEMPTS      3 /* At once, since each may reach another endpoint. */
 #define HASH_SIZE_MAX 160
 
+/*
+ * The request that a check waits for:
+ *
+ *   IDLE -> RESOURCES -> HASH -> OPENAPI -> IDLE
+ *
+ * Only RESOURCES decides whether the server is available, and goes back to IDLE if not. When the Service
+ * loses its endpoints, any request is canceled, and ABANDONED waits for its callback.
+ */
 enum step { STEP_IDLE, STEP_RESOURCES, STEP_HASH, STEP_OPENAPI, STEP_ABANDONED };
 
 /* The server of one APIService. */
@@ -54,12 +62,12 @@ struct watched {
 	enum step step;
 	unsigned attempts;
 	struct api_local_call call, status_call;
-	bool writing;
+	bool writing; /* status_call is in flight. It may outlast the check that began it. */
 	char *path, *patch, *status_path;
 	/* Its documents. */
 	struct buf resources, paths, definitions;
 	char hash[HASH_SIZE_MAX];
-	bool stale;
+	bool stale; /* The last check failed, so discovery marks these as outdated. */
 };
 
 struct aggregate_monitor {
@@ -298,6 +306,7 @@ static bool read_api_service(const struct watched *w, struct arena *a, struct va
 
 /* ---- one check ---- */
 
+/* Frees `w` if its APIService was deleted during the check, so it must be the last use. */
 static void finish_check(struct watched *w, bool available)
 {
 	struct aggregate_monitor *m = w->monitor;

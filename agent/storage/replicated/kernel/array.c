@@ -5,6 +5,21 @@
  * Its metadata is external: the kernel keeps only the bitmap, and the record says which members are in
  * sync. Two copies differ at most in the chunks that the bitmap of either has set, so a copy that joins
  * brings its own bits along.
+ *
+ *   md --+-- gate -- copy    each copy: label | stamp | bitmap | data map | data (layout.h)
+ *        '-- gate -- copy
+ *
+ * md would drop a failed copy by itself and acknowledge further writes, while the record still calls
+ * that copy current. A *gate* prevents that: it holds the requests of a failed copy until the record
+ * says that the copy is stale, and only then lets them fail.
+ *
+ * The record can go back in time, with a restored store. So the copies in sync get a *stamp* with a new
+ * number whenever their set changes. Say A and B have 7, B fails, and A gets 8. If an old record then
+ * calls both current, check_stamps refuses B. When B returns as a stale copy, it needs only the chunks
+ * in the bitmaps, as long as the `oldest` of A's stamp is at most 7.
+ *
+ * The states of members and arrays (step.h) are compared by their order: a member below MEMBER_BLOCKED
+ * has not failed, and an array from ARRAY_IDLE on runs.
  */
 #include <errno.h>
 #include <fcntl.h>
