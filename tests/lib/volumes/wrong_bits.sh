@@ -17,17 +17,18 @@ flip_in_file() { # MACHINE FILE BLOCK: of the claim db
 	block=$(on "$1" "debugfs -D -R 'bmap $2 $3' '$(file_of db "$1")?offset=1048576' 2>/dev/null")
 	[ "${block:-0}" != 0 ] && flip_bit db "$1" $((block * 4096 + 99)) || { fail "block_of_$2.is_changed"; exit; }
 }
-# Half on each of m1 and m2. One in fifty is in the checksum of a block instead of its data. No block is hit twice.
-flip_random_bits() { # CLAIM COUNT
-	local blocks n
+# Half on each machine. One in fifty is in the checksum of a block instead of its data. No block is hit twice.
+flip_random_bits() { # CLAIM COUNT MACHINE MACHINE
+	local blocks n half=0
 
 	blocks=$(($(record "$1" '.copies[0].bytes') / 4096 + 256))
 	shuf -i "2-$((blocks - 1))" -n "$2" >"$DIR/blocks" || return
-	for n in 1 2; do
-		on $n "perl -e '\$name = shift; for (@ARGV) {
+	for n in "$3" "$4"; do
+		half=$((half + 1))
+		on "$n" "perl -e '\$name = shift; for (@ARGV) {
 			(\$file, \$at) = ++\$n % 50 ? (\$name, \$_ * 4096 + int rand 4096) : (\"\$name.checksums\", 208896 + \$_ * 4 + int rand 4);
 			open F, \"+<\", \$file or die; sysseek F, \$at, 0; sysread F, \$byte, 1 or die; sysseek F, \$at, 0;
-			syswrite F, \$byte ^ chr(1 << rand 8) or die }' $(file_of "$1" $n) $(sed -n "$n~2p" "$DIR/blocks" | xargs) && sync" || return
+			syswrite F, \$byte ^ chr(1 << rand 8) or die }' $(file_of "$1" "$n") $(sed -n "$half~2p" "$DIR/blocks" | xargs) && sync" || return
 	done
 }
 sum_of_device() { # CLAIM
