@@ -44,8 +44,8 @@ const char *finding_level_name(enum finding_level level);
 #define FINDING_EVERY_NODE "every node" /* As `where`. */
 
 /*
- * The facts that words come from, from the least to the most guarded. Whoever may read one kind also
- * gets the words from those before it (master/health/reader_step.c).
+ * The most confidential kind of fact that the text, advice or detail of a finding contains. Each kind
+ * needs more rights than the one before it, and includes that one (master/health/reader_step.c).
  */
 enum quotes {
 	/* Objects in the namespace of the finding, their volumes and sockets, nodes, and classes. */
@@ -77,7 +77,8 @@ struct finding {
 	const char *workload; /* Of a pod: "deployments.apps/web", or "". */
 	const char *log;      /* Lines of a pod's log. A list has them at the end of `detail`. */
 	enum quotes quotes;
-	/* By what a reader may read: the words before they quoted more. An empty text: there are none. */
+	/* For readers with fewer rights than `quotes` needs, by the kind that they may read. An empty
+	 * text: such a reader gets only the name of the check. */
 	struct finding_words earlier[QUOTES_CLUSTER];
 };
 /* The addresses of all its texts, for an initializer. */
@@ -87,7 +88,8 @@ struct finding {
 		&(f).earlier[0].text, &(f).earlier[0].advice, &(f).earlier[0].detail,              \
 		&(f).earlier[1].text, &(f).earlier[1].advice, &(f).earlier[1].detail
 
-/* Call it before the words get anything from such facts. Other readers keep the present words. */
+/* Call it before you add anything from facts of that kind. It saves the present text, advice and detail
+ * in `earlier`, for the readers who may not read those facts. */
 struct finding finding_quote(struct finding f, enum quotes quotes);
 
 /* Causes come before their effects. */

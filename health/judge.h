@@ -15,8 +15,8 @@
 struct explanation {
 	const char *text, *advice;
 	enum quotes quotes;
-	const struct explanation
-		*more; /* Continues the text, for those who may read it; or NULL. */
+	/* Continues the text, for those who may read it; or NULL. */
+	const struct explanation *more;
 };
 
 /* Work that is limited: see judge_may_search and judge_may_compare. */
@@ -94,7 +94,7 @@ void judge_events(struct judge *j);
 
 /* ---- findings (judge.c) ---- */
 
-/* Only administrators see a finding that names no object with judge_about. */
+/* Only administrators get the text of a finding without `resource`, which judge_about sets. */
 void judge_add(struct judge *j, struct finding f);
 /* The further arguments are where, text, advice, detail and cause. */
 #define JUDGE(j, check, level, ...)                                                                \
@@ -156,7 +156,7 @@ const struct value *judge_endpoints(const struct judge *j, const char *service, 
 /* The pod of an endpoint of that Service ("shop/web"), or NULL. */
 const struct value *judge_find_target(const struct judge *j, const char *service,
 				      const struct value *endpoint);
-/* It is about an object of another namespace, whose readers may not read it. */
+/* It is stored in another namespace than its object, so the object's owner may not read it. */
 bool judge_is_foreign_event(const struct value *event);
 const struct value *judge_event(const struct judge *j, const struct value *object);
 /* Like judge_container_event, but of any age and kind of object. */

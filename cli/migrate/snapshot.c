@@ -20,7 +20,7 @@
 #define LEASE_ID       1
 #define LEASE_TTL_S    3600 /* kube-apiserver's default for Events. */
 
-/* Of leasepb.Lease, which only etcd's files have, and so no file of proto/etcd. */
+/* Of leasepb.Lease. It is no part of etcd's API, so proto/etcd has no names for these. */
 enum { LEASE_FIELD_ID = 1, LEASE_FIELD_TTL };
 
 static struct err *hash_file(int fd, uint64_t size, uint8_t ret[HASH_BYTES])

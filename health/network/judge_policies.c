@@ -407,8 +407,7 @@ void judge_policies(struct judge *j)
 			JUDGE_ABOUT(
 				j, "networkpolicies", policy, PolicyAdmitsNothing, WARNING,
 				"the egress rules of the NetworkPolicy match no pod or namespace, "
-				"so "
-				"they allow nothing",
+				"so they allow nothing",
 				"correct the labels; a podSelector alone means the policy's own "
 				"namespace, and the API and other machines need an ipBlock");
 	JUDGE_FOR(policy, j, "networkpolicies")

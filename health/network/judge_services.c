@@ -243,7 +243,7 @@ static void judge_external_name(struct judge *j, const struct value *service)
 	else if (strcmp(domain ?: "", "svc.cluster.local") == 0 &&
 		 judge_is_missing(j, "services", ns, name))
 		f.text = "the Service of its externalName does not exist";
-	/* Whether that Service exists. */
+	/* The text would tell whether a Service exists in another namespace. */
 	if (strcmp(domain ?: "", "svc") != 0 &&
 	    !bytes_eq_str(metadata_namespace_bytes(service), ns))
 		f.quotes = QUOTES_CLUSTER;

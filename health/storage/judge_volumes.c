@@ -220,8 +220,7 @@ static void judge_risk(struct judge *j, const struct volume_risk *r, const struc
 				     r->machine, volume_risk_describe_backup(j->a, r)),
 			r->backup_obstacle[0] != '\0'
 				? "remove the cause, or annotate the claim with "
-				  "tripod.io/backup=off "
-				  "if its data needs no backup"
+				  "tripod.io/backup=off if its data needs no backup"
 				: "annotate the claim or its class with tripod.io/backup=24h, or "
 				  "with 'off' if the data needs no backup",
 			r->backup_obstacle);

@@ -272,8 +272,7 @@ static void judge_colleagues(struct judge *j)
 		JUDGE_ABOUT(
 			j, "rolebindings", binding, ColleagueUnrestricted, WARNING,
 			"its user can become root on a node, since the namespace has no Pod "
-			"Security "
-			"level",
+			"Security level",
 			arena_printf(j->a,
 				     "move privileged workloads elsewhere, and run 'kubectl label "
 				     "namespace %s " COLLEAGUE_LEVEL_LABEL

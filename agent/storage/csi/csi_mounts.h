@@ -182,7 +182,7 @@ void csi_unstages_close(struct csi_mounts *m); /* csi_mounts_try_close follows. 
 /* `durably` waits for the disk, so it is for a job. Without it, a power cut may leave the record empty. */
 struct err *csi_record_save(const struct csi_mounts *m, const char *directory,
 			    const struct csi_volume *v, bool durably) MUST_CHECK;
-/* Gives the record in `from` a second name. Its content is on the disk already, so this need not wait. */
+/* Gives the record in `from` a second name. Unlike a copy, that stays synced without waiting for the disk. */
 struct err *csi_record_link(const char *from, const char *directory) MUST_CHECK;
 /* Also the directory, if it is empty then. */
 struct err *csi_record_remove(const char *directory) MUST_CHECK;

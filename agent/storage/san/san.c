@@ -290,7 +290,7 @@ static struct err *write_record(const char *pod_dir, const struct san_disk *d, b
 	return (durably ? file_replace_durably : file_replace)(path, buf_bytes(&text), 0600);
 }
 
-/* The loop must not wait for the disk, so it leaves a record alone that san_attach may have synced. */
+/* This runs on the loop and cannot sync, so it must not replace a record that san_attach has synced. */
 struct err *san_reserve(const char *pod_dir, const struct san_disk *d)
 {
 	scoped_free char *path = mem_printf("%s/san/%s", pod_dir, d->volume);
